@@ -102,7 +102,8 @@ let insight: [Target] = [
     module(
         "Insight/Changes",
         [
-            "Audit", "Basics", "Config", "Diagnosis", "ManagementModel", "MessagesModel", "Monitor", "POSIX", "Pattern",
+            "Audit", "Basics", "Config", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel", "Monitor",
+            "POSIX", "Pattern",
             "Topology",
         ],
         flags: small),
@@ -224,8 +225,15 @@ let tests: [Target] = [
     test(
         "Insight/AuditTests",
         [
-            "AMQP", "AMQPClient", "AMQPServer", "Audit", "DrillModel", "Engine", "LocalCluster", "ManagementClient",
+            "AMQP", "AMQPClient", "AMQPServer", "Audit", "Changes", "DrillModel", "Engine", "LocalCluster",
+            "ManagementClient",
             "ManagementModel", "TestSupport",
+        ]),
+    test(
+        "Insight/ChangesTests",
+        [
+            "AMQP", "AMQPClient", "AMQPServer", "Changes", "Engine", "ManagementModel", "Messages", "MessagesModel",
+            "TestSupport",
         ]),
     test("Insight/DiagnosisTests", ["Basics", "Diagnosis", "ManagementModel", "Recording"], exclude: ["Recordings"]),
     test(

@@ -44,16 +44,3 @@ package enum BrokerOperation: Sendable {
     case testTraffic
     case endTestTraffic
 }
-
-extension FixStep {
-    package var operation: BrokerOperation {
-        switch self {
-        case .declareQueue(let id, let arguments): .declareQueue(id, QueueSettings(arguments: arguments))
-        case .declareFanout(let id): .declareExchange(id, ExchangeSettings(type: "fanout"))
-        case .bind(let binding): .bind(binding)
-        case .setPolicy(let policy, _): .setPolicy(policy)
-        case .addMember, .synchronise: .rearrangeReplicas
-        case .spreadLeaders: .moveLeaders
-        }
-    }
-}

@@ -2,6 +2,7 @@ import Foundation
 import Testing
 import WarrenAMQP
 import WarrenAMQPClient
+import WarrenChanges
 import WarrenConsoleKit
 import WarrenManagementClient
 import WarrenManagementModel

@@ -3,6 +3,7 @@ import WarrenAMQP
 import WarrenAMQPClient
 import WarrenAMQPServer
 import WarrenAudit
+import WarrenChanges
 import WarrenEngine
 import WarrenManagementModel
 import WarrenTestSupport

@@ -3,6 +3,7 @@ import Testing
 import WarrenAMQPClient
 import WarrenAMQPServer
 import WarrenAudit
+import WarrenChanges
 import WarrenEngine
 import WarrenLocalCluster
 import WarrenManagementClient

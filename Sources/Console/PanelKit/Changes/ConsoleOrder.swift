@@ -34,30 +34,16 @@ package struct ConsoleOrder: Sendable {
     /// How to undo it. The confirmation sets this from ``BlastRadius/undo``, because it depends on what was read.
     package var undo: Undo?
 
-    package init(_ order: ChangeOrder, creates: ObjectRef? = nil) {
-        self.order = order
-        self.creates = creates
-    }
-
-    /// Creates the order too, for a change that only the console offers.
     package init(
-        words: Words, target: ObjectID, operations: [BrokerOperation], logged: [String: JSONValue] = [:],
-        request: (any Hashable & Sendable)? = nil,
-        readBlastRadius: @escaping ChangeOrder.Describe = { _, _ in
-            BlastRadius { _ in [] }
-        }, options: [Option] = [],
-        resources: Set<Resource> = [], refusal: @escaping @Sendable (any PanelContext) -> String? = { _ in nil },
-        willStart: @escaping @Sendable (any PanelContext) -> [PanelEffect] = { _ in [] },
-        perform: @escaping ChangeOrder.Work,
-        evidence: Evidence? = nil, onlyReads: Bool = false, usesAMQP: Bool = false, job: Job? = nil,
-        didEnd: @escaping @Sendable (any PanelContext, Result<OrderResult, EndpointError>) -> [PanelEffect] = {
-            _, _ in []
-        }, creates: ObjectRef? = nil, removes: ObjectRef? = nil
+        _ order: ChangeOrder, options: [Option] = [], resources: Set<Resource> = [],
+        refusal: @escaping @Sendable (any PanelContext) -> String? = { _ in nil },
+        willStart: @escaping @Sendable (any PanelContext) -> [PanelEffect] = { _ in [] }, job: Job? = nil,
+        didEnd: @escaping @Sendable (any PanelContext, Result<OrderResult, EndpointError>) -> [PanelEffect] = { _, _ in
+            []
+        },
+        creates: ObjectRef? = nil, removes: ObjectRef? = nil
     ) {
-        order = ChangeOrder(
-            words: words, target: target, operations: operations, logged: logged, request: request,
-            readBlastRadius: readBlastRadius, perform: perform, evidence: evidence, onlyReads: onlyReads,
-            usesAMQP: usesAMQP)
+        self.order = order
         self.options = options
         self.resources = resources
         self.refusal = refusal
@@ -69,8 +55,6 @@ package struct ConsoleOrder: Sendable {
     }
 
     package subscript<Value>(dynamicMember property: KeyPath<ChangeOrder, Value>) -> Value { order[keyPath: property] }
-
-    package typealias Words = ChangeOrder.Words
 
     /// Identifies a kind of long-running change that stops cleanly when it is cancelled. Only one job of each kind runs
     /// at a time.

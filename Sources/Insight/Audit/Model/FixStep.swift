@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// A request to the broker that helps to fix an audit finding. No step deletes a message.
+/// A step that the audit proposes, to fix a finding. No step deletes a message.
 package enum FixStep: Hashable, Sendable {
     /// Declares a durable queue with these arguments.
     case declareQueue(QueueID, arguments: [String: JSONValue])
@@ -53,58 +53,4 @@ package enum FixStep: Hashable, Sendable {
         }
     }
 
-    /// Checks that the step is still based on the broker's current policies.
-    /// - Throws: `EndpointError.notBegun` if it would undo a policy change that was made after the audit.
-    package func checkCurrent(at endpoint: any Inspecting) async throws(EndpointError) {
-        guard case .setPolicy(let policy, let auditedPolicies) = self else { return }
-        let currentPolicies = try await endpoint.policies(vhost: policy.vhost)
-        guard Set(currentPolicies) == Set(auditedPolicies) else {
-            throw .notBegun("the change", reason: "policies have changed since the audit; run it again")
-        }
-    }
-
-    /// Sends the request.
-    /// - Throws: `EndpointError.notBegun` if the endpoint does not support it, or the broker's error.
-    package func send(to endpoint: any Inspecting & Administering) async throws(EndpointError) {
-        func require<Feature>(_: Feature.Type) throws(EndpointError) -> Feature {
-            guard let feature = endpoint as? Feature else {
-                throw .notBegun("the change", reason: "the endpoint does not support it")
-            }
-            return feature
-        }
-        switch self {
-        case .declareQueue(let id, let arguments):
-            try await endpoint.declareQueue(
-                vhost: id.vhost, name: id.name, settings: QueueSettings(arguments: arguments))
-        case .declareFanout(let id):
-            try await endpoint.declareExchange(
-                vhost: id.vhost, name: id.name, settings: ExchangeSettings(type: "fanout"))
-        case .bind(let binding): try await endpoint.bind(binding)
-        case .setPolicy(let policy, _): try await endpoint.setPolicy(policy)
-        case .addMember(let id, let node):
-            try await Self.addMember(of: id, on: node, at: try require((any ReplicaInspecting).self))
-        case .synchronise(let id):
-            try await require((any MirrorSynchronising).self).synchroniseMirrors(vhost: id.vhost, queue: id.name)
-        case .spreadLeaders: try await require((any ReplicaInspecting).self).rebalanceLeaders()
-        }
-    }
-
-    /// For how long, and how often, a refused membership change is retried.
-    private static let membershipTimeout: Duration = .seconds(15)
-    private static let membershipRetryInterval: Duration = .milliseconds(250)
-
-    /// Adds a member, and retries if the broker refuses. A Raft group accepts one membership change at a time, so a
-    /// refusal may only mean that the previous change is still in progress.
-    private static func addMember(
-        of queue: QueueID, on node: String, at endpoint: any ReplicaInspecting
-    ) async throws(EndpointError) {
-        let deadline = ContinuousClock.now + membershipTimeout
-        while true {
-            do throws(EndpointError) {
-                return try await endpoint.addReplica(vhost: queue.vhost, queue: queue.name, node: node)
-            } catch .refused where .now < deadline {
-                do { try await Task.sleep(for: membershipRetryInterval) } catch { throw .cancelled }
-            }
-        }
-    }
 }

@@ -36,10 +36,11 @@ package struct ChangeOrder: Sendable {
     /// What the user's permissions must allow, by the name of each queue or exchange in the target's vhost.
     package var permissions: [(name: String, operation: ObjectRights.Operation)] = []
 
-    package init(
+    init(
         words: Words, target: ObjectID, operations: [BrokerOperation], kind: Kind = .other,
         logged: [String: JSONValue] = [:],
-        request: (any Hashable & Sendable)? = nil, readBlastRadius: @escaping Describe, perform: @escaping Work,
+        request: (any Hashable & Sendable)? = nil,
+        readBlastRadius: @escaping Describe = { _, _ in BlastRadius { _ in [] } }, perform: @escaping Work,
         evidence: Evidence? = nil, onlyReads: Bool = false, usesAMQP: Bool = false
     ) {
         self.words = words

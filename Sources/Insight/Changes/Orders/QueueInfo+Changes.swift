@@ -30,6 +30,11 @@ extension QueueInfo {
         self.exclusive == true ? "the queue is exclusive to the connection that declared it" : nil
     }
 
+    /// Why the broker would refuse to delete it; nil if it would not.
+    package var deletionRefusal: String? {
+        self.isProtected == true ? "the queue is protected: a plugin of the broker owns it" : nil
+    }
+
     /// Checks both the queue's state and the list of nodes, because either may be out of date. A drained node counts
     /// as down, because it has stopped its members.
     package func majorityRefusal(among nodes: [NodeInfo]) -> String? {

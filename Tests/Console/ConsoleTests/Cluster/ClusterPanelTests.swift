@@ -1,11 +1,11 @@
 import Testing
-import WarrenChanges
 import WarrenConsoleKit
 import WarrenDrillModel
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis

@@ -3,6 +3,7 @@ import WarrenManagementModel
 import WarrenPanelKit
 
 @testable import WarrenAdminPanels
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

@@ -3,6 +3,7 @@ import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis

@@ -25,11 +25,3 @@ extension Effect {
     static func read(_ command: ReadCommand) -> Self { .request(AnyRequest(base: command)) }
     static func pollContexts(_ names: [String]) -> Self { .request(AnyRequest(base: PollContexts(names: names))) }
 }
-
-extension ActionRecord {
-    /// The record of a change that has ended.
-    init(_ consoleOrder: ConsoleOrder, endpoint: String, time: Date, result: Result<OrderResult, EndpointError>) {
-        self.init(consoleOrder.order, endpoint: endpoint, time: time)
-        end(with: result, at: time)
-    }
-}

@@ -55,17 +55,9 @@ extension DefinitionsPanel {
 }
 
 extension ConsoleOrder {
-    /// Writes the definitions of the broker, or of one vhost, to a new file. It changes nothing on the broker, but is a
-    /// order so that it appears in the action log: the file holds password hashes.
     static func exportDefinitions(to path: String, vhost: String?) -> ConsoleOrder {
         ConsoleOrder(
-            words: Words(verb: "export to", inProgress: "Exporting to", noun: "definitions", title: path),
-            target: ObjectID(vhost: vhost ?? "", name: path), operations: [],
-            perform: { context throws(EndpointError) in
-                try await DefinitionsSource.read(context.endpoint, vhost: vhost).write(file: path)
-                return .accepted
-            },
-            onlyReads: true,
+            .exportDefinitions(to: path, vhost: vhost),
             didEnd: { _, result in
                 guard case .success = result else { return [] }
                 return [
@@ -75,29 +67,15 @@ extension ConsoleOrder {
             })
     }
 
-    /// Compares the broker's definitions with those that `read` returns, and shows the differences in the panel.
-    ///
-    /// - Parameters:
-    ///   - name: Identifies the source to the user, so it must not contain a password.
-    ///   - vhost: The only vhost to compare; nil for the whole broker.
-    ///   - takesPasswords: Whether an import would give existing users the source's passwords.
-    ///   - stripsMirroring: Whether to drop the `ha-*` keys from the source before comparing.
-    ///   - read: Reads the source, which is a file or another broker.
     static func compare(
         with name: String, vhost: String?, takesPasswords: Bool, stripsMirroring: Bool = false,
         read: @escaping @Sendable (BrokerServices) async throws(EndpointError) -> DefinitionsSource
     ) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "compare with", inProgress: "Comparing with", noun: "definitions", title: name),
-            target: ObjectID(vhost: vhost ?? "", name: name), operations: [],
-            perform: { context throws(EndpointError) in
-                let source = try await read(context.console)
-                let request = DefinitionsComparison.Request(
-                    source: stripsMirroring ? source.withoutMirroring : source, vhost: vhost,
-                    takesPasswords: takesPasswords)
-                return .compared(try await request.compare(with: context.endpoint))
-            },
-            onlyReads: true,
+        let comparison = ChangeOrder.compare(
+            with: name, vhost: vhost, takesPasswords: takesPasswords, stripsMirroring: stripsMirroring
+        ) { clients throws(EndpointError) in try await read(clients.console) }
+        return ConsoleOrder(
+            comparison,
             didEnd: { state, result in
                 guard case .success(.compared(let comparison)) = result else { return [] }
                 let hasNothingToImport = comparison.sentCount == 0

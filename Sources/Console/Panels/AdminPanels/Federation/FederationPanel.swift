@@ -42,12 +42,6 @@ extension FederationLink {
 }
 
 extension [FederationLink] {
-    /// The links without duplicates. If several nodes report the same link, a report in the running state is preferred.
-    fileprivate var distinct: [FederationLink] {
-        let linksByID = Dictionary(
-            map { ($0.ref.id, $0) }, uniquingKeysWith: { first, second in first.status == "running" ? first : second })
-        return linksByID.sorted { $0.key < $1.key }.map(\.value)
-    }
 }
 
 extension Precondition {
@@ -67,27 +61,5 @@ extension Action {
 }
 
 extension ConsoleOrder {
-    /// Restarts a federation link on the node that runs it at that moment.
-    package static func restartLink(_ id: ObjectID) -> ConsoleOrder {
-        @Sendable func readLink(_ endpoint: any Inspecting) async throws(EndpointError) -> FederationLink {
-            let links = try await endpoint.forwarding().federationLinks().distinct
-            if let link = links.first(where: { $0.ref.id == id }) { return link }
-            throw .notFound("the link of \(id.name) in vhost '\(id.vhost)'")
-        }
-        return ConsoleOrder(
-            words: Words(verb: "restart", inProgress: "Restarting", noun: "federation link", title: id.name),
-            target: id, operations: [.restartLink(id)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let link = try await readLink(endpoint)
-                return BlastRadius { age in
-                    [
-                        "Its state is \(link.status ?? "unknown") (\(age)). It reconnects to \(link.upstreamTitle)."
-                    ]
-                }
-            },
-            perform: { context throws(EndpointError) in
-                try await context.endpoint(as: (any Forwarding).self).restart(readLink(context.endpoint))
-                return .accepted
-            })
-    }
+    package static func restartLink(_ id: ObjectID) -> ConsoleOrder { ConsoleOrder(.restartLink(id)) }
 }

@@ -1,4 +1,5 @@
 import WarrenBasics
+internal import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
@@ -35,9 +36,6 @@ enum FederationRows {
 }
 
 extension FederationLink {
-    /// The address of the upstream's broker for display, or the upstream's name if the address is unknown.
-    var upstreamTitle: String { uri.map(brokerTitle) ?? "upstream \(upstream)" }
-
     fileprivate var published: Measured? { channel?.messageStats?.publish }
 
     fileprivate var role: ThemeRole {

@@ -68,11 +68,4 @@ extension PermissionInfo {
         return "may declare \(configureRule.words()), write to \(writeRule.words()), and read from \(readRule.words())"
     }
 
-    /// The configure, write and read expressions on one line, each after its label.
-    var expressions: String {
-        [("configure", configure), ("write", write), ("read", read)].map { label, expression -> String in
-            let shownExpression = expression.isEmpty ? "\"\"" : expression
-            return "\(label) \(shownExpression)"
-        }.joined(separator: "  ")
-    }
 }

@@ -1,3 +1,4 @@
+internal import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel

@@ -104,69 +104,18 @@ extension PanelContext {
 }
 
 extension ConsoleOrder {
-    static func setPermission(_ permission: PermissionInfo) -> ConsoleOrder {
-        set(
-            .permission(permission), "permission",
-            logged: [
-                "configure": .string(permission.configure), "write": .string(permission.write),
-                "read": .string(permission.read),
-            ])
-    }
+    static func setPermission(_ permission: PermissionInfo) -> ConsoleOrder { ConsoleOrder(.setPermission(permission)) }
 
     static func setTopicPermission(_ permission: TopicPermissionInfo) -> ConsoleOrder {
-        set(
-            .topicPermission(permission), "topic permission",
-            logged: [
-                "exchange": .string(permission.exchange), "write": .string(permission.write),
-                "read": .string(permission.read),
-            ])
+        ConsoleOrder(.setTopicPermission(permission))
     }
 
-    /// Writes a permission or a topic permission. `noun` says which it is, for the screen and the action log.
-    private static func set(_ setting: Setting, _ noun: String, logged: [String: JSONValue]) -> ConsoleOrder {
-        let id = setting.id
-        return ConsoleOrder(
-            words: Words(verb: "set", inProgress: "Setting", noun: noun, title: "\(noun) of \(id.name) in \(id.vhost)"),
-            target: ObjectID(vhost: id.vhost, name: id.name), operations: [.set(setting)], logged: logged,
-            perform: { context throws(EndpointError) in
-                try await context.endpoint.configuring.set([setting])
-                return .accepted
-            }, evidence: .setting(setting))
-    }
-
-    /// Revokes a user's access to a vhost. `isLogin` says whether this console is logged in as that user.
     static func clearPermission(_ cell: PermissionCell, isLogin: Bool) -> ConsoleOrder {
-        let name = cell.user.name
-        let vhost = cell.vhost
-        let id = Setting.ID(.permission, vhost: vhost, name: name)
-        return clear("permission", id, title: "permission of \(cell.title)") { endpoint throws(EndpointError) in
-            let user = try await ListedUser.read(endpoint, user: name)
-            guard let permission = user.permission(in: vhost) else { throw .notFound(id.description) }
-            var sentences = ["The broker will refuse connections of \(name) to this vhost. Open connections stay."]
-            if isLogin { sentences.append("This console is logged in as \(name), and will no longer see its queues.") }
-            sentences.append("Now: \(permission.expressions)")
-            if !user.topicPermissions(in: vhost).isEmpty { sentences.append("Its topic permissions stay.") }
-            return BlastRadius { [sentences] _ in sentences }
-        }
+        ConsoleOrder(.clearPermission(of: cell.user.name, in: cell.vhost, isLogin: isLogin))
     }
 
-    /// Clears a topic permission. This widens the user's access, because all routing keys are then allowed.
     static func clearTopicPermission(_ permission: TopicPermissionInfo) -> ConsoleOrder {
-        let id = Setting.topicPermission(permission).id
-        let title = "topic permission of \(permission.user) on \(permission.exchange)"
-        return clear("topic permission", id, title: title) { endpoint throws(EndpointError) in
-            let topics = try await ListedUser.read(endpoint, user: permission.user).topicPermissions(
-                in: permission.vhost)
-            guard let topic = topics.first(where: { $0.exchange.exact == permission.exchange.exact }) else {
-                throw .notFound(id.description)
-            }
-            return BlastRadius { _ in
-                [
-                    "This widens access: \(topic.user) may then use every routing key on \(topic.exchange).",
-                    "Now: write \(topic.write)  read \(topic.read)",
-                ]
-            }
-        }
+        ConsoleOrder(.clearTopicPermission(permission))
     }
 }
 

@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit

@@ -1,5 +1,5 @@
 import WarrenBasics
-import WarrenChanges
+package import WarrenChanges
 import WarrenConsoleKit
 import WarrenManagementModel
 package import WarrenMonitor

@@ -1,4 +1,5 @@
 import WarrenBasics
+internal import WarrenChanges
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
@@ -34,20 +35,7 @@ enum ShovelRows {
     }
 }
 
-/// Shortens a URI to its host, port and vhost. A URI without a host is shown as "this broker".
-func brokerTitle(_ uri: String) -> String {
-    let parts = uri.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
-    guard let afterScheme = parts.dropFirst().first else { return uri }
-    let afterLogin = afterScheme.split(separator: "@", omittingEmptySubsequences: false).last
-    let location = afterLogin?.prefix { $0 != "?" } ?? ""
-    let lacksHost = location.isEmpty || location.hasPrefix("/")
-    guard lacksHost else { return String(location) }
-    return location.isEmpty ? "this broker" : "this broker \(location)"
-}
-
 extension ShovelInfo {
-    var stateText: String { state ?? "no status" }
-
     fileprivate var role: ThemeRole {
         switch state {
         case "running": .text
@@ -77,19 +65,6 @@ extension ShovelInfo {
 extension ShovelInfo.End {
     fileprivate var name: String? { queue ?? exchange ?? address }
 
-    /// The source or destination for display, such as "queue orders" or "exchange events", or else its address; nil if
-    /// it is unknown.
-    fileprivate var title: String? {
-        if let queue { return "queue \(queue)" }
-        if let exchange { return "exchange \(exchange.isEmpty ? "(default)" : exchange)" }
-        return address
-    }
-
-    /// The queue or exchange together with its broker, such as "queue orders at mq.example".
-    var words: String {
-        let parts = [title, uri.map(brokerTitle)].compactMap { $0 }
-        return parts.isEmpty ? "an unknown endpoint" : parts.joined(separator: " at ")
-    }
 }
 
 extension ObjectDetail {

@@ -1,4 +1,5 @@
 import WarrenBasics
+internal import WarrenChanges
 package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit
@@ -32,21 +33,6 @@ extension PolledList<[ShovelInfo]> {
         })
 }
 
-extension Inspecting {
-    /// This endpoint as one that manages shovels and federation links.
-    ///
-    /// - Throws: `EndpointError.refused` if the broker supports neither shovels nor federation.
-    func forwarding() async throws(EndpointError) -> any Forwarding {
-        let capabilities = try await capabilities()
-        if capabilities.has(.forwarders), let endpoint = self as? any Forwarding { return endpoint }
-        throw .refused("the request", reason: capabilities.noForwarding)
-    }
-}
-
-extension EndpointCapabilities {
-    fileprivate var noForwarding: String { "\(product.name) has no shovels and no federation" }
-}
-
 extension Precondition {
     static let forwarding = Precondition.feature { endpoint in
         endpoint.has(.forwarders) ? nil : endpoint.noForwarding
@@ -65,11 +51,7 @@ extension Precondition {
 }
 
 extension ShovelInfo {
-    /// Every node runs its own copy of a static shovel, so the reference of a static shovel includes the node's name.
-    package var ref: ObjectRef {
-        let name = vhost == nil ? "\(name) on \(node ?? Figures.notProvided)" : name
-        return ObjectRef(.shovels, ObjectID(vhost: vhost ?? "", name: name))
-    }
+    package var ref: ObjectRef { ObjectRef(.shovels, id) }
 }
 
 extension MonitorState {

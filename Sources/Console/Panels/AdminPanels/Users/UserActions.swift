@@ -1,5 +1,5 @@
 import WarrenBasics
-import WarrenChanges
+package import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
@@ -44,90 +44,10 @@ extension PanelContext {
     fileprivate var targetUser: ListedUser? { list.target.flatMap { monitor.user(named: $0.id.name) } }
 }
 
-/// The changes to a user that were entered in the form.
-struct UserChange: Hashable, Sendable {
-    enum Password: Hashable, Sendable {
-        case kept, removed, new(String)
-
-        /// How the action log records it. The password itself is never logged.
-        var logged: JSONValue {
-            switch self {
-            case .kept: "kept"
-            case .removed: "none"
-            case .new: "new"
-            }
-        }
-    }
-
-    let name: String
-    let isNew: Bool
-    let password: Password
-    let tags: [String]
-    /// Whether the tags were left unchanged in the form. The stored tags are then kept, because someone may have
-    /// revoked one meanwhile.
-    var keepsTags = false
-    let limits: LimitChanges
-
-    /// What the change does to a console that is logged in as this user; empty if that console keeps working.
-    var lockOutWarnings: [String] {
-        var sentences: [String] = []
-        if !tags.contains(EndpointUser.Tag.administrator.rawValue) {
-            sentences.append("It loses the administrator tag: only another administrator can give it back.")
-        }
-        if password == .removed { sentences.append("It loses its password: this console cannot log in any more.") }
-        if case .new = password {
-            sentences.append("This console still uses the old password: restart it with the new one.")
-        }
-        return sentences
-    }
-
-    /// Applies the change. To keep the password, this reads the stored hash and writes it back, because the broker
-    /// removes the password of a user that is saved without one.
-    func send(to endpoint: any Configuring) async throws(EndpointError) {
-        let storedUser = try await endpoint.settings([.user], vhost: nil, name: name).users.first
-        if isNew, storedUser != nil { throw .notBegun("the change", reason: "user '\(name)' already exists") }
-        if !isNew, storedUser == nil { throw .notFound("user '\(name)'") }
-        let tags = keepsTags ? (storedUser?.tags ?? self.tags) : self.tags
-        var user = UserInfo(name: name, tags: tags)
-        switch password {
-        case .kept:
-            user.passwordHash = storedUser?.passwordHash ?? ""
-            user.hashingAlgorithm = storedUser?.hashingAlgorithm
-        case .new(let text): user.password = text
-        case .removed: break
-        }
-        // Write an existing user after its limits: if it is the console's own login, the broker may refuse every
-        // request afterwards. A new user must exist before its limits can be set.
-        if !isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
-        let changesUser = isNew || password != .kept || tags != storedUser?.tags
-        if changesUser { try await endpoint.set([.user(user)]) }
-        if isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
-    }
-}
-
 extension ConsoleOrder {
-    /// Adds or changes a user. The form asks for confirmation only if the change would lock this console out, so the
-    /// confirmation's text (the blast radius) assumes that case.
     static func setUser(_ change: UserChange) -> ConsoleOrder {
-        var logged = change.limits.logged
-        logged["tags"] = .array(change.tags.map(JSONValue.string))
-        logged["password"] = change.password.logged
-        let user = UserInfo(name: change.name, tags: change.tags)
-        let limitOperations = change.limits.operations(as: Setting.userLimit)
-        return ConsoleOrder(
-            words: Words(
-                verb: change.isNew ? "add" : "change", inProgress: change.isNew ? "Adding" : "Changing", noun: "user",
-                title: change.name),
-            target: ObjectID(vhost: "", name: change.name),
-            operations: [.set(.user(user))] + limitOperations, logged: logged, request: change,
-            readBlastRadius: { _, _ in
-                BlastRadius { _ in ["This console is logged in as this user."] + change.lockOutWarnings }
-            },
-            perform: { context throws(EndpointError) in
-                try await change.send(to: context.endpoint.configuring)
-                return .accepted
-            },
-            evidence: change.isNew ? .user(change.name) : nil,
+        ConsoleOrder(
+            .setUser(change),
             didEnd: { state, result in
                 guard change.isNew, case .success = result else { return [] }
                 let key = state.keyName(of: .userPermissions)
@@ -135,27 +55,8 @@ extension ConsoleOrder {
             }, creates: .user(change.name))
     }
 
-    /// Deletes a user. `isLogin` says whether this console is logged in as that user, in which case the name must be
-    /// typed to confirm.
     static func deleteUser(_ name: String, isLogin: Bool) -> ConsoleOrder {
-        var consoleOrder = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
-            let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
-            let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user.exact == name.exact }
-            let connectionsText = connections.count.counting("open connection")
-            return BlastRadius(needsTypedName: isLogin) { age in
-                let loginWarning: [String] =
-                    isLogin ? ["This console is logged in as this user, and stops working at once."] : []
-                let closingNote = connections.isEmpty ? "" : ", which the broker closes"
-                return loginWarning + [
-                    "It has \(connectionsText)\(closingNote) (\(age)).",
-                    vhosts.isEmpty
-                        ? "It has no permissions." : "Its permissions in \(Figures.some(vhosts)) are deleted.",
-                    "This cannot be undone.",
-                ]
-            }
-        }
-        consoleOrder.removes = .user(name)
-        return consoleOrder
+        ConsoleOrder(.deleteUser(name, isLogin: isLogin), removes: .user(name))
     }
 }
 

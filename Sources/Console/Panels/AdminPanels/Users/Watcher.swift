@@ -27,12 +27,11 @@ extension Form {
             guard fields[.password].text == fields[.passwordAgain].text else {
                 throw Problem(.passwordAgain, "type the same password again")
             }
-            // The form has no fields for limits, so there are none to compare.
-            let noLimits = try LimitChanges([], [], of: fields[.name].text, known: [:])
+
             return .addWatcher(
                 UserChange(
                     name: fields[.name].text, isNew: true, password: .new(fields[.password].text),
-                    tags: [EndpointUser.Tag.monitoring.rawValue], limits: noLimits))
+                    tags: [EndpointUser.Tag.monitoring.rawValue]))
         }.about(
             "The user gets the monitoring tag and the permissions ^$ ^$ ^$ in every vhost. "
                 + "Any wider read permission would allow purging queues."
@@ -41,22 +40,7 @@ extension Form {
 }
 
 extension ConsoleOrder {
-    /// Adds the user, and gives it a permission that matches nothing in every vhost. RabbitMQ requires some permission
-    /// in a vhost before it lists that vhost's queues to a user.
     fileprivate static func addWatcher(_ change: UserChange) -> ConsoleOrder {
-        let addUser = setUser(change)
-        return ConsoleOrder(
-            words: addUser.words, target: addUser.target, operations: addUser.operations,
-            logged: addUser.logged.merging(["permissions": "^$ in every vhost"]) { _, new in new }, request: change,
-            perform: { context throws(EndpointError) in
-                let vhosts = try await context.endpoint.vhosts()
-                _ = try await addUser.perform(context)
-                try await context.endpoint.configuring.set(
-                    vhosts.map {
-                        .permission(
-                            PermissionInfo(user: change.name, vhost: $0.name, configure: "^$", write: "^$", read: "^$"))
-                    })
-                return .accepted
-            }, creates: addUser.creates)
+        ConsoleOrder(.addWatcher(change), creates: .user(change.name))
     }
 }

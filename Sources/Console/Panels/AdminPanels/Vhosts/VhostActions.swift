@@ -1,5 +1,5 @@
 import WarrenBasics
-import WarrenChanges
+package import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
@@ -36,11 +36,6 @@ extension Precondition {
 }
 
 extension VhostInfo {
-    /// Why the broker would refuse to delete it; nil if it would not.
-    fileprivate var deletionRefusal: String? {
-        isProtected == true
-            ? "the vhost is protected from deletion; rabbitmqctl disable_vhost_deletion_protection lifts that" : nil
-    }
 
     /// The current values of the settings that the vhost form can change.
     fileprivate var editableMetadata: VhostMetadata {
@@ -53,87 +48,14 @@ extension PanelContext {
 }
 
 extension ConsoleOrder {
-    /// Adds or changes a vhost. If `metadata` is nil, only the vhost's limits change.
     static func setVhost(_ name: String, _ metadata: VhostMetadata?, _ limits: LimitChanges, isNew: Bool)
         -> ConsoleOrder
     {
-        var logged = limits.logged
-        logged["description"] = metadata.map { .string($0.description) }
-        logged["tags"] = metadata.map { .array($0.tags.map(JSONValue.string)) }
-        logged["default_queue_type"] = metadata?.defaultQueueType.map(JSONValue.string)
-        let metadataOperations: [BrokerOperation] = metadata.map { [.set(.vhost($0))] } ?? []
-        return ConsoleOrder(
-            words: Words(
-                verb: isNew ? "add" : "change", inProgress: isNew ? "Adding" : "Changing", noun: "vhost", title: name),
-            target: ObjectID(vhost: "", name: name),
-            operations: metadataOperations + limits.operations(as: Setting.vhostLimit),
-            logged: logged,
-            readBlastRadius: { _, _ in
-                BlastRadius { _ in
-                    guard let type = metadata?.defaultQueueType else { return [] }
-                    return ["Queues that are declared without a type become \(type) queues."]
-                }
-            },
-            perform: { context throws(EndpointError) in
-                let endpoint = try context.endpoint.configuring
-                // The same request both creates and updates a vhost, and the list on the screen may be out of date. So
-                // check first whether the vhost exists.
-                let exists = try await endpoint.vhosts().contains { $0.name.exact == name.exact }
-                if isNew, exists { throw .notBegun("the change", reason: "vhost '\(name)' already exists") }
-                if !isNew, !exists { throw .notFound("vhost '\(name)'") }
-                if let metadata { try await endpoint.set([.vhost(metadata)]) }
-                try await limits.send(to: endpoint, as: Setting.vhostLimit)
-                return .accepted
-            }, evidence: isNew ? .vhost(name) : nil, creates: .vhost(name))
+        ConsoleOrder(.setVhost(name, metadata, limits, isNew: isNew), creates: .vhost(name))
     }
 
-    /// Deletes a vhost. The user must confirm by typing its name.
     static func deleteVhost(_ name: String) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "delete", inProgress: "Deleting", noun: "vhost", title: name),
-            target: ObjectID(vhost: "", name: name), operations: [.deleteVhost(name)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in try await .deleting(vhost: name, endpoint) },
-            perform: { context throws(EndpointError) in
-                try await context.endpoint.deleteVhost(name: name)
-                return .accepted
-            },
-            evidence: .targetIsGone, removes: .vhost(name))
-    }
-}
-
-extension BlastRadius {
-    /// What deleting a vhost would remove. The objects are counted from the definitions, because those can be read even
-    /// for a vhost in which the user has no permission.
-    fileprivate static func deleting(vhost name: String, _ endpoint: any Inspecting) async throws(EndpointError)
-        -> BlastRadius
-    {
-        guard let vhost = try await ListedVhost.read(endpoint).first(where: { $0.info.name.exact == name.exact }) else {
-            throw .notFound("vhost '\(name)'")
-        }
-        if let reason = vhost.info.deletionRefusal { throw .notBegun("the deletion", reason: reason) }
-        let definitions = try await endpoint.configuring.definitions(vhost: name)
-        let connectionCount = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
-        // Definitions leave out exclusive queues, so list the queues instead if the user has permission to.
-        let lacksPermission = vhost.info.isClosed
-        let queueCount =
-            lacksPermission ? definitions.queues?.count ?? 0 : try await endpoint.everyQueue(vhost: name).count
-        let exchangeCount = (definitions.exchanges ?? []).count { !$0.isReserved }
-        let settingCount = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)
-        let users = (vhost.permissions ?? []).map(\.user)
-        // If the broker reports no message count, the count is known only for a vhost without queues.
-        let messages = vhost.info.messages ?? (queueCount == 0 ? 0 : nil)
-        let messagesText = messages.map(Figures.messages) ?? "an unknown number of messages"
-        let exchangesText = exchangeCount.counting("exchange")
-        return BlastRadius(lostMessages: messages, needsTypedName: true) { age in
-            [
-                "\(queueCount.counting("queue")) with \(messagesText) "
-                    + "will be deleted (\(age)).",
-                "\(connectionCount.counting("connection")) will be closed.",
-                "Also deleted: \(exchangesText), its policies, limits and parameters (\(settingCount))"
-                    + (users.isEmpty ? "." : ", and the permissions of \(Figures.some(users))."),
-                "This cannot be undone.",
-            ]
-        }
+        ConsoleOrder(.deleteVhost(name), removes: .vhost(name))
     }
 }
 

@@ -54,26 +54,9 @@ extension Precondition {
 }
 
 extension ConsoleOrder {
-    /// Closes the connection called `name`. Dialogs show the client's name, `client`, if it is given. The broker passes
-    /// `reason` on to the client.
     package static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> ConsoleOrder {
         ConsoleOrder(
-            words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: client ?? name),
-            target: ObjectID(vhost: "", name: name), operations: [.closeConnection(name)],
-            logged: ["reason": .string(reason)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let page = try await endpoint.connections(ListRequest(nameFilter: name))
-                guard let connection = page.items.first(where: { $0.name == name }) else {
-                    throw .notFound("connection '\(name)'")
-                }
-                return .closing(connection)
-            },
-            perform: { context throws(EndpointError) in
-                // If the consumers cannot be read, the result makes no promise to watch them.
-                let watch = try? await AckWatch(beforeClosing: name, at: context.endpoint)
-                try await context.endpoint.closeConnection(name: name, reason: reason)
-                return watch.map(OrderResult.closed) ?? .accepted
-            }, evidence: .targetIsGone,
+            .closeConnection(name, of: client, reason: reason),
             didEnd: { _, result in
                 guard case .success(.closed(let watch)) = result else { return [] }
                 return [.request(ReportAcks(watch: watch, client: client ?? name))]
@@ -101,25 +84,6 @@ private struct ReportAcks: PanelRequest {
             return (status >= .idle ? .accepted : .failed, status.words(for: queue.name))
         } catch {
             return (.warning, "it is unknown whether its acks have resumed: \(error.message)")
-        }
-    }
-}
-
-extension BlastRadius {
-    fileprivate static let closingCaveat =
-        "Deliveries that await a manual ack are requeued. Many workers then exit or stop consuming, so restart the worker instead if you can."
-
-    static func closing(_ connection: ConnectionInfo) -> BlastRadius {
-        let channels = connection.channels.map { $0.counting("channel") }
-        // Several connections may have the same client name, so add the address unless the title already contains it.
-        var addressNote = ""
-        if let address = connection.address, !connection.title.contains(address) { addressNote = " at " + address }
-        let client = "\(connection.title)\(addressNote) (user \(connection.user ?? "–"))"
-        return BlastRadius { age in
-            [
-                "\(client) loses \(channels ?? "its channels") (\(age)).",
-                closingCaveat, ClientLibrary(connection)?.closingRisk,
-            ].compactMap { $0 }
         }
     }
 }

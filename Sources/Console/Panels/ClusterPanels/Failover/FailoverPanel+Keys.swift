@@ -1,4 +1,5 @@
 import WarrenBasics
+internal import WarrenChanges
 import WarrenConsoleKit
 package import WarrenDiagnosis
 import WarrenManagementModel

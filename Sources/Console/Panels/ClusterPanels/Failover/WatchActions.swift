@@ -44,45 +44,22 @@ extension Precondition {
 }
 
 extension ConsoleOrder {
-    /// Starts a probe, which measures outages by publishing to its own queues with confirms. Those queues are declared
-    /// in `queue.vhost`, and their names begin with `queue.name`.
     package static func startProbe(_ queue: QueueID) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "start", inProgress: "Starting the probe", noun: "probe", title: queue.name),
-            target: queue, operations: [.testTraffic],
-            readBlastRadius: { _, _ in .startingProbe },
-            perform: { context throws(EndpointError) in
-                guard let probe = try context.console.probe else {
-                    throw .notBegun("the probe", reason: "no AMQP address is known")
-                }
-                try await context.console.monitor.probe(probe, named: queue)
-                return .accepted
-            },
-            usesAMQP: true)
+        let work: ChangeOrder.Work = { context throws(EndpointError) in
+            guard let probe = try context.console.probe else {
+                throw .notBegun("the probe", reason: "no AMQP address is known")
+            }
+            try await context.console.monitor.probe(probe, named: queue)
+            return .accepted
+        }
+        return ConsoleOrder(.startProbe(queue, perform: work))
     }
 
-    /// Ends the probe and deletes its queues.
     package static func stopProbe(_ queue: QueueID) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "stop", inProgress: "Stopping the probe", noun: "probe", title: queue.name),
-            target: queue, operations: [.endTestTraffic],
-            readBlastRadius: { _, _ in
-                BlastRadius { _ in ["The probe stops publishing, and its queues are deleted. Its results stay."] }
-            },
-            perform: { context throws(EndpointError) in
-                try await context.console.monitor.probe(nil, named: nil)
-                return .accepted
-            })
-    }
-}
-
-extension BlastRadius {
-    static let startingProbe = BlastRadius { _ in
-        [
-            "Declares a quorum queue through each listed node, with this name plus a number. The probe publishes "
-                + "ten small persistent messages a second through each node to each queue, and consumes them.",
-            "The queues are deleted when the probe stops or the console quits, or else by the broker after "
-                + "\(Figures.age(ProbeReading.expiry)).",
-        ]
+        let work: ChangeOrder.Work = { context throws(EndpointError) in
+            try await context.console.monitor.probe(nil, named: nil)
+            return .accepted
+        }
+        return ConsoleOrder(.stopProbe(queue, perform: work))
     }
 }

@@ -59,29 +59,7 @@ extension ConsoleOrder {
         return consoleOrder
     }
 
-    /// The order that makes the changes which an audit or upgrade rule asks for, in their order. `title` names
-    /// `target` in the dialog.
-    ///
-    /// The changes were computed from an earlier reading of the broker. So that they cannot overwrite a newer policy,
-    /// they are checked against the broker before the confirmation, and again before they are sent.
     static func fix(_ rule: String, of title: String, _ target: ObjectID, by changes: [FixStep]) -> ConsoleOrder {
-        @Sendable func requireUpToDate(_ endpoint: any Inspecting) async throws(EndpointError) {
-            for change in changes { try await change.checkCurrent(at: endpoint) }
-        }
-        return ConsoleOrder(
-            words: Words(
-                verb: "fix", inProgress: "Fixing", noun: rule,
-                title: title),
-            target: target, operations: changes.map(\.operation),
-            logged: ["rule": .string(rule), "changes": .array(changes.map { .string($0.sentence) })],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                try await requireUpToDate(endpoint)
-                return BlastRadius { _ in [changes.map(\.sentence).joined(separator: " ")] }
-            },
-            perform: { context throws(EndpointError) in
-                try await requireUpToDate(context.endpoint)
-                for change in changes { try await change.send(to: context.endpoint) }
-                return .accepted
-            })
+        ConsoleOrder(.fix(rule, of: title, target, by: changes))
     }
 }

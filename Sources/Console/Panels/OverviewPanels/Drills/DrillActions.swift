@@ -42,41 +42,29 @@ extension ConsoleOrder {
     /// throw-away cluster of its own.
     static func runDrills(_ drills: [Drill], isHere: Bool) -> ConsoleOrder {
         let title = drills.count == 1 ? drills[0].rawValue : "all drills"
-        return ConsoleOrder(
-            words: Words(verb: "run", inProgress: "Running", noun: "drill", title: title),
-            target: ObjectID(vhost: "", name: title), operations: [.testTraffic],
-            logged: ["on_this_broker": .bool(isHere)],
-            readBlastRadius: { _, _ in
-                BlastRadius { _ in
-                    [
-                        "It declares queues, exchanges and policies named warren.drill.*, and deletes them afterwards.",
-                        "It may put the broker under full load for a few seconds. No node is crashed.",
-                    ]
+        let work: ChangeOrder.Work = { context throws(EndpointError) in
+            let console = try context.console
+            guard let runner = isHere ? console.drills.here : console.drills.apart else {
+                throw .notBegun("the drill", reason: "this console has no AMQP client")
+            }
+            for drill in drills where !Task.isCancelled {
+                // An empty report replaces that of the previous run.
+                console.post([.storeDrillReport(DrillReport(drill))])
+                let finalReport = await runner.run(drill) { partialReport in
+                    console.post([.storeDrillReport(partialReport)])
                 }
-            },
+                console.post([.storeDrillReport(finalReport)])
+            }
+            return .accepted
+        }
+        return ConsoleOrder(
+            .runDrills(title, isHere: isHere, perform: work),
             willStart: { _ in
                 let markRunning = DrillsPanel.change { panel in
                     panel.reports.running = drills.first.map { drill in (drill, isHere) }
                 }
                 return [markRunning, .status(nil)]
-            },
-            perform: { context throws(EndpointError) in
-                let console = try context.console
-                guard let runner = isHere ? console.drills.here : console.drills.apart else {
-                    throw .notBegun("the drill", reason: "this console has no AMQP client")
-                }
-                for drill in drills where !Task.isCancelled {
-                    // An empty report replaces that of the previous run.
-                    console.post([.storeDrillReport(DrillReport(drill))])
-                    let finalReport = await runner.run(drill) { partialReport in
-                        console.post([.storeDrillReport(partialReport)])
-                    }
-                    console.post([.storeDrillReport(finalReport)])
-                }
-                return .accepted
-            },
-            // A drill on a throw-away cluster does not touch the console's broker, so a read-only console allows it.
-            onlyReads: !isHere, usesAMQP: isHere, job: .drill,
+            }, job: .drill,
             didEnd: { state, result in
                 effectsAfterRunning(drills, title: title, result, state)
             })

@@ -50,7 +50,7 @@ extension PanelContext {
         case nil: return nil
         case .enableFlag: consoleOrder = .enableFlag(item.id.name)
         case .convert: consoleOrder = conversion(of: item.id)
-        case .replacePolicy(let policy): consoleOrder = .stripMirroring(leaving: policy)
+        case .replacePolicy(let policy): consoleOrder = ConsoleOrder(.stripMirroring(leaving: policy))
         case .changes(let changes):
             consoleOrder = .fix(item.rule.rawValue, of: "queue \(item.id.name)", item.id, by: changes)
         }
@@ -60,88 +60,6 @@ extension PanelContext {
 }
 
 extension ConsoleOrder {
-    /// Replaces a policy with `strippedPolicy`, the same policy without its mirroring keys, or clears it if no key is
-    /// left. Fails if the policy has changed since the checklist was read.
-    fileprivate static func stripMirroring(leaving strippedPolicy: PolicyInfo) -> ConsoleOrder {
-        var consoleOrder: ConsoleOrder =
-            if !strippedPolicy.definition.isEmpty {
-                .setPolicy(strippedPolicy)
-            } else if strippedPolicy.isOperator {
-                .clearOperatorPolicy(strippedPolicy.id)
-            } else {
-                .clearPolicy(strippedPolicy.id)
-            }
-        // The policy already exists, so there is no new row to select afterwards.
-        consoleOrder.creates = nil
-        consoleOrder.order.perform = { [perform = consoleOrder.order.perform] context throws(EndpointError) in
-            var currentPolicy = try await context.endpoint.allPolicies(vhost: strippedPolicy.vhost).first {
-                $0.id == strippedPolicy.id && $0.isOperator == strippedPolicy.isOperator
-            }
-            // Strip the broker's current policy in the same way. The two are then equal unless it has been edited.
-            let settings = currentPolicy?.definition.withoutMirroring ?? [:]
-            currentPolicy?.definition = settings
-            guard currentPolicy == strippedPolicy else {
-                throw .notBegun("the change", reason: "the policy has changed since the checklist was read")
-            }
-            return try await perform(context)
-        }
-        return consoleOrder
-    }
-}
+    static func enableFlag(_ name: String) -> ConsoleOrder { ConsoleOrder(.enableFlag(name)) }
 
-extension ConsoleOrder {
-    /// Enables a RabbitMQ feature flag. Before the confirmation, it checks that the flag can be enabled and that all
-    /// nodes run the same release.
-    static func enableFlag(_ name: String) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "enable", inProgress: "Enabling", noun: "feature flag", title: name),
-            target: ObjectID(vhost: "", name: name), operations: [.enableFeatureFlag],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let flags = try await (endpoint as? any FeatureInspecting)?.featureFlags()
-                guard let flag = flags?.first(where: { $0.name == name }) else {
-                    throw .notFound("feature flag '\(name)'")
-                }
-                if let reason = flag.enableRefusal { throw .notBegun("enabling", reason: reason) }
-                try await requireOneRelease(at: endpoint)
-                // The rules are RabbitMQ's (https://www.rabbitmq.com/docs/feature-flags).
-                return BlastRadius { _ in
-                    [
-                        "This cannot be undone. Afterwards no node can run a version without this flag.",
-                        "It is enabled on all nodes, with the flags that it depends on. Clients may wait while data is migrated.",
-                    ]
-                }
-            },
-            perform: { context throws(EndpointError) in
-                try await context.endpoint(as: (any FeatureInspecting).self).enableFeatureFlag(name)
-                return .accepted
-            })
-    }
-
-    /// - Throws: If the nodes run different releases, or if a node is stopped, so that its release is unknown.
-    private static func requireOneRelease(at endpoint: any Inspecting) async throws(EndpointError) {
-        // Check the nodes' versions too, because RabbitMQ does not mark every flag that would break a
-        // mixed-version cluster as unavailable (seen with 4.2.5 and 4.3.6).
-        let nodes = try await endpoint.nodes()
-        let releases = Set(nodes.compactMap(\.version)).sorted()
-        guard releases.count < 2 else {
-            throw .notBegun(
-                "enabling",
-                reason: "the nodes run \(releases.joined(separator: " and ")); finish the upgrade first")
-        }
-        if let stoppedNode = nodes.first(where: { $0.running == false }) {
-            throw .notBegun("enabling", reason: "\(stoppedNode.name) is not running, so its release is unknown")
-        }
-    }
-}
-
-extension FeatureFlag {
-    /// Why the console does not enable this flag; nil if it can be enabled.
-    fileprivate var enableRefusal: String? {
-        switch state {
-        case "disabled": isExperimental ? "\(name) is experimental" : nil
-        case "enabled": "\(name) is already enabled"
-        case "state_changing": "\(name) is being enabled"
-        default: "not all nodes have \(name); upgrade them first"
-        }
-    }
 }

@@ -74,79 +74,21 @@ extension PanelContext {
 
 extension ConsoleOrder {
     static func declareExchange(_ id: ObjectID, _ settings: ExchangeSettings) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "declare", inProgress: "Declaring", noun: "exchange", title: id.name),
-            target: id, operations: [.declareExchange(id, settings)],
-            logged: [
-                "type": .string(settings.type), "durable": .bool(settings.durable),
-                "auto_delete": .bool(settings.autoDelete), "internal": .bool(settings.internal),
-                "arguments": .object(settings.arguments),
-            ],
-            perform: { context throws(EndpointError) in
-                try await context.endpoint.declareExchange(vhost: id.vhost, name: id.name, settings: settings)
-                return .accepted
-            }, evidence: .exchange(id, exists: true), creates: .exchange(id))
+        ConsoleOrder(.declareExchange(id, settings), creates: .exchange(id))
     }
 
     static func deleteExchange(_ id: ObjectID) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "delete", inProgress: "Deleting", noun: "exchange", title: id.name),
-            target: id, operations: [.deleteExchange(id)],
-            readBlastRadius: { endpoint, effects throws(EndpointError) in
-                let page = try await endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
-                let exchange = page.items.first { $0.id == id }
-                // The filter also matches longer names, so the exchange may exist on a later page.
-                let hasAllMatches = page.items.count >= page.filteredCount
-                if exchange == nil, hasAllMatches {
-                    throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
-                }
-                return .deleting(exchange: exchange, effects: effects)
-            },
-            perform: { context throws(EndpointError) in
-                try await context.endpoint.deleteExchange(vhost: id.vhost, name: id.name, ifUnused: false)
-                return .accepted
-            },
-            evidence: .exchange(id, exists: false), removes: .exchange(id))
+        ConsoleOrder(.deleteExchange(id), removes: .exchange(id))
     }
 
-    /// Publishes one message to the exchange `id`, and remembers its body for the next publish form.
+    /// Also remembers the body for the next publish form.
     package static func publish(_ id: ObjectID, _ message: OutgoingMessage) -> ConsoleOrder {
         ConsoleOrder(
-            words: Words(
-                verb: "publish to", inProgress: "Publishing to", noun: "exchange",
-                title: id.name.isEmpty ? message.routingKey : id.name, button: "Publish"),
-            target: id, operations: [.publish(to: id, key: message.routingKey)],
-            logged: ["routing_key": .string(message.routingKey), "payload_bytes": .integer(message.payload.count)],
-            request: message,
-            readBlastRadius: { _, _ in
-                BlastRadius { age in
-                    ["The message goes to a queue with a length limit (\(age))."]
-                }
-            },
+            .publish(id, message),
             willStart: { _ in
                 let body = String(decoding: message.payload, as: UTF8.self)
                 return [ExchangesPanel.change { $0.remember(body) }]
-            },
-            perform: { context throws(EndpointError) in
-                .published(routed: try await context.endpoint.publish(message, vhost: id.vhost, exchange: id.name))
             })
-    }
-}
-
-extension BlastRadius {
-    /// Describes the deletion of an exchange, with a warning if it has publishers. `exchange` is nil if its statistics
-    /// could not be found.
-    package static func deleting(exchange: ExchangeInfo?, effects: SideEffects) -> BlastRadius {
-        BlastRadius(effects: effects) { age in
-            var sentences = [
-                "\(effects.bindings.isEmpty ? "Nothing is bound to it" : "Deletes the exchange") (\(age))."
-            ]
-            if let rate = exchange?.publishIn?.rate, rate > 0 {
-                sentences.append(
-                    "It receives \(Figures.rate(rate)) messages/s. The publishers' channels will be closed.")
-            }
-            return sentences
-        }
     }
 }
 

@@ -235,14 +235,11 @@ extension Form {
             }
             return .browse(.look(at: queue, count: count, safetyCopies: safetyCopies(copies, fields)), ticket)
                 .withPreview
-        }.overAMQP.about(ConsoleOrder.holdingSummary)
+        }.overAMQP.about(ChangeOrder.holdingSummary)
     }
 }
 
 extension ConsoleOrder {
-    fileprivate static let holdingSummary =
-        "No consumer gets these messages until you close the browser or are idle for two minutes."
-
     /// Reads the first messages of a queue and holds them unacked. The order keeps running until the held messages
     /// are back in their queue.
     ///
@@ -253,58 +250,31 @@ extension ConsoleOrder {
     package static func browse(_ lookOrder: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> ConsoleOrder
     {
         let reading = ReadOrder.queue(lookOrder.from, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies)
+        let work: ChangeOrder.Work = { context throws(EndpointError) in
+            // Before reading anything, check that the user has the permissions to send the messages back.
+            if let sendBack, let mover = context.mover as? any PermissionChecking,
+                let obstacle = try await mover.obstacle(
+                    to: .read(sendBack, at: context.endpoint), at: context.endpoint)
+            {
+                throw .notBegun("the move", reason: obstacle)
+            }
+            // Messages that are to be sent back must be held, which the management API cannot do.
+            return try await context.console.worker(MessageFeedWorker.self)
+                .browse(lookOrder, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
+        }
         return ConsoleOrder(
-            words: Words(verb: "read", inProgress: "Reading", queue: lookOrder.from.name),
-            target: lookOrder.from, operations: [.move(lookOrder)], logged: ["count": .integer(lookOrder.count)],
-            request: Reading(ticket: ticket, order: sendBack ?? lookOrder),
-            readBlastRadius: { endpoint, effects throws(EndpointError) in
-                guard let sendBack else { return BlastRadius { _ in [holdingSummary] + effects.planDetails } }
-                return try await radius(ofSendingBack: sendBack, effects, at: endpoint)
-            },
+            .browse(
+                lookOrder, for: sendBack, request: Reading(ticket: ticket, order: sendBack ?? lookOrder), perform: work),
             willStart: { state in
                 guard let sendBack else { return [.status(nil)] + state.showReading(reading, ticket) }
                 var feed = MessageFeed(reading, ticket, filter: MessageSelection(), at: state.now)
                 feed.sendBack = SendBack(order: sendBack)
                 return [.status(nil), MessagesPanel.change { [feed] in $0.feed = feed }]
             },
-            perform: { context throws(EndpointError) in
-                // Before reading anything, check that the user has the permissions to send the messages back.
-                if let sendBack, let mover = context.mover as? any PermissionChecking,
-                    let obstacle = try await mover.obstacle(
-                        to: .read(sendBack, at: context.endpoint), at: context.endpoint)
-                {
-                    throw .notBegun("the move", reason: obstacle)
-                }
-                // Messages that are to be sent back must be held, which the management API cannot do.
-                return try await context.console.worker(MessageFeedWorker.self)
-                    .browse(lookOrder, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
-            },
-            usesAMQP: true,
             didEnd: { state, result in
                 guard state.feed?.ticket == ticket else { return [] }
                 return effectsAfterBrowsing(result, state)
             })
-    }
-
-    /// The text of the dialog that confirms sending dead letters back to their origin. Normally a second dialog follows
-    /// once the messages have been read. Cancelling that one requeues them. So if the queue could drop requeued
-    /// messages, this dialog is the only one, and carries all the warnings.
-    private static func radius(ofSendingBack sendBack: MoveOrder, _ effects: SideEffects, at endpoint: any Inspecting)
-        async throws(EndpointError) -> BlastRadius
-    {
-        let plan = try await MovePlan.read(sendBack, at: endpoint)
-        guard plan.isHarmedByReturn else {
-            return BlastRadius { _ in
-                [
-                    sendBack.summary,
-                    "The messages are read first. You then see where they will go, and confirm.",
-                ] + effects.planDetails
-            }
-        }
-        let notice = MoveNotice(plan)
-        return BlastRadius(needsTypedName: notice.risksLoss, warnings: notice.targetWarnings) { _ in
-            [sendBack.summary, MoveNotice.onlyQuestion] + notice.destinations
-        }
     }
 
     /// Updates the feed and the status line once a reading has ended and its messages are back in their queue.
@@ -332,12 +302,9 @@ extension ConsoleOrder {
 
     /// Deletes messages that the browser holds.
     package static func drop(_ choice: MessageChoice) -> ConsoleOrder {
-        var drop = move(choice.order(to: .nowhere, keeps: false), heldBy: choice.holder)
-        drop.order.readBlastRadius = { _, _ in
-            BlastRadius(lostMessages: choice.messages.count) { _ in
-                [choice.words, "They are deleted permanently, not dead-lettered. The other messages stay."]
-            }
-        }
+        let order = choice.order(to: .nowhere, keeps: false)
+        var drop = move(order, heldBy: choice.holder)
+        drop.order = .drop(order, description: choice.words, perform: drop.order.perform)
         return drop
     }
 }

@@ -183,31 +183,10 @@ struct ListCopies: PanelRequest {
         }
     }
 
-    /// Deletes a copy from the disk. If some of its messages exist nowhere else, the user must type its name to
-    /// confirm.
     private func removal(of file: CopyFile) -> ConsoleOrder {
         ConsoleOrder(
-            words: ConsoleOrder.Words(
-                verb: "remove", inProgress: "Removing", noun: "copy", title: URL(filePath: file.path).lastPathComponent
-            ),
-            target: ObjectID(vhost: "", name: file.path), operations: [],
-            readBlastRadius: { _, _ in
-                // A file has a `TakenFile` marker until all the messages that were taken from the broker are restored.
-                let isOnlyCopy = TakenFile(path: file.path) != nil
-                return BlastRadius(
-                    needsTypedName: isOnlyCopy, warnings: isOnlyCopy ? ["Some of its messages exist nowhere else."] : []
-                ) { _ in
-                    [
-                        "Deletes \(file.path), \(Figures.bytes(file.bytes)). Its messages can then no longer be restored."
-                    ]
-                }
-            },
+            .removeCopy(at: file.path, bytes: file.bytes),
             refusal: { Precondition.noRunningMove.refusal($0).map { "remove: \($0)" } },
-            perform: { _ throws(EndpointError) in
-                do { try FileManager.default.removeItem(atPath: file.path) } catch {
-                    throw .notBegun("the removal", reason: error.systemReason)
-                }
-                return .accepted
-            }, didEnd: { state, _ in state.recountTaken })
+            didEnd: { state, _ in state.recountTaken })
     }
 }

@@ -142,112 +142,25 @@ struct CountTaken: PanelRequest {
 extension ConsoleOrder {
     /// Moves the held messages and then the rest of their queue to a file, and opens that file.
     fileprivate static func emptyQueue(_ feed: MessageFeed, to copy: QueueCopy) -> ConsoleOrder {
-        let queue = copy.queue
-        let heldMessages = feed.log.all.map(\.message)
-        var wholeQueueOrder = MoveOrder(from: queue, to: .file(copy.path))
-        wholeQueueOrder.safetyCopies = copy.directory
-        let order = wholeQueueOrder.listing(heldMessages, waiting: feed.hold?.waiting ?? 0)
-        let bytesEach = estimatedFileBytes(forEachOf: heldMessages)
-
-        /// Returns the bytes that the file needs. Throws if the queue has other consumers, or if the file would not fit.
-        @Sendable func checkConsumersAndSpace(_ endpoint: any Inspecting) async throws(EndpointError) -> Int {
-            let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
-            try requireNoOtherConsumers(of: queueInfo, queue)
-            // Base64 turns 3 bytes into 4. The multiplication wraps, so that an absurd reported size cannot trap.
-            let estimateFromQueueSize = (queueInfo.messageBytes ?? 0) / 3 &* 4
-            let estimateFromHeldMessages = order.count * bytesEach
-            let neededBytes = max(estimateFromHeldMessages, estimateFromQueueSize)
-            try copy.checkRoom(forBytes: neededBytes)
-            return neededBytes
-        }
-
+        let order = copy.order.listing(feed.log.all.map(\.message), waiting: feed.hold?.waiting ?? 0)
         let move = ConsoleOrder.move(order, heldBy: feed.ticket)
-        return ConsoleOrder(
-            words: Words(verb: "empty", inProgress: "Emptying", queue: queue.name, button: "Remove"),
-            target: queue, operations: move.operations, logged: move.logged, request: order,
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let neededText = Figures.bytes(try await checkConsumersAndSpace(endpoint))
-                let freeText = Figures.bytes(DiskSpace(at: copy.path)?.freeBytes)
-                return BlastRadius(needsTypedName: true) { _ in
-                    [
-                        "Remove all \(Figures.messages(order.count)) from the queue? They will exist only in a file until you restore them.",
-                        "The file needs about \(neededText), and \(freeText) is free: \(copy.path)",
-                    ]
-                }
-            }, refusal: move.refusal, willStart: move.willStart,
-            perform: { context throws(EndpointError) in
-                // Check again, because consumers or free disk space may have changed since the confirmation.
-                _ = try await checkConsumersAndSpace(context.endpoint)
-                FileManager.default.createPrivateDirectory(copy.directory)
-                // Mark the file as the only copy of its messages before any of them leaves the queue.
-                do throws(MessageFileError) { _ = try TakenFile(creating: copy.path) } catch {
-                    throw .notBegun("the removal", reason: error.description)
-                }
-                return try await move.order.perform(context)
-            }, usesAMQP: true, job: .move,
-            didEnd: { state, result in
-                let effects = move.didEnd(state, result) + state.recountTaken
-                guard case .success(.moved(let tally, _)) = result, tally.moved > 0, state.panel == .messages else {
-                    return effects
-                }
-                return effects + state.search(copy.path, from: queue, only: feed.log.filter)
-            })
-    }
-
-    /// The mean size of one message in the file, in bytes, estimated from those that the browser holds.
-    private static func estimatedFileBytes(forEachOf heldMessages: [ReadMessage]) -> Int {
-        // A body may grow by a third as Base64, and a header takes about three times its size as JSON.
-        let heldBytes = heldMessages.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 }
-        return heldBytes / max(1, heldMessages.count) + QueueCopy.lineOverheadBytes
-    }
-
-    private static func requireNoOtherConsumers(of queueInfo: QueueInfo, _ queue: QueueID) throws(EndpointError) {
-        // Do not count the browser's own consumers, which the statistics may still list.
-        let otherConsumers = queueInfo.consumerDetails?.count { !$0.consumerTag.hasPrefix(HoldStatus.tagPrefix) }
-        guard let consumers = otherConsumers ?? queueInfo.consumers else {
-            throw .notBegun("the removal", reason: "the broker does not report whether the queue has consumers")
-        }
-        guard consumers == 0 else {
-            throw .notBegun(
-                "the removal",
-                reason:
-                    "\(queue.name) has \(consumers.counting("consumer")); stop \(consumers == 1 ? "it" : "them") first"
-            )
-        }
-    }
-
-    /// Returns this move, extended to warn about earlier restores of the same file and to record which messages it has
-    /// restored. Returns the move unchanged if the chosen messages are not from a file. `notes` is the directory in
-    /// which restores record their progress.
-    func restoring(_ choice: MessageChoice, notes: String?) -> ConsoleOrder {
-        guard let path = choice.file, let order = self.order.request as? MoveOrder else { return self }
-        let trackedFile = notes.map { RestoreFile(path: path, notes: $0) }
-        var restore = self
-        restore.order.readBlastRadius = { endpoint, effects throws(EndpointError) in
-            var radius = try await self.order.readBlastRadius(endpoint, effects)
-            radius.warnings += trackedFile.map { RestoreNotes.warnings(about: $0, order, on: endpoint.address) } ?? []
-            return radius
-        }
-        restore.order.perform = { context throws(EndpointError) in
-            let result = try await self.order.perform(context)
-            guard case .moved(var tally, _) = result, tally.moved > 0 else { return result }
-            do throws(MessageFileError) {
-                // `takenFile` is nil unless this file is the only copy of its messages. If it is, record which of
-                // them are back on the broker.
-                var takenFile = TakenFile(path: path)
-                takenFile?.restored.formUnion(IndexSet(tally.copiedOffsets))
-                try takenFile?.save()
-                if let trackedFile {
-                    let progress = try RestoreNotes(
-                        trackedFile, reader: try MessageFileReader(path: path), order, on: context.endpoint.address)
-                    try progress.recordRestore()
-                    try progress.record(restored: IndexSet(tally.copiedOffsets))
-                }
-            } catch {
-                tally.problem = error.description
+        var emptying = move
+        emptying.order = .emptyQueue(by: order, into: copy, perform: move.order.perform)
+        emptying.didEnd = { state, result in
+            let effects = move.didEnd(state, result) + state.recountTaken
+            guard case .success(.moved(let tally, _)) = result, tally.moved > 0, state.panel == .messages else {
+                return effects
             }
-            return .moved(tally, by: order)
+            return effects + state.search(copy.path, from: copy.queue, only: feed.log.filter)
         }
+        return emptying
+    }
+
+    /// This move, extended to keep track of the file that the chosen messages come from, if there is one.
+    func restoring(_ choice: MessageChoice, notes: String?) -> ConsoleOrder {
+        guard let path = choice.file else { return self }
+        var restore = self
+        restore.order = order.restoring(from: path, notes: notes)
         restore.didEnd = { state, result in didEnd(state, result) + state.recountTaken }
         return restore
     }

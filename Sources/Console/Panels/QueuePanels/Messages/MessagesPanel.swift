@@ -160,31 +160,16 @@ extension ConsoleOrder {
     /// Begins a tail of an exchange. The order is complete once the temporary queue is bound, but the tail
     /// continues. `ticket` identifies the ``MessageFeed`` that receives the messages.
     static func tail(_ order: TailOrder, _ ticket: Ticket) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "tail", inProgress: "Tailing", noun: "exchange", title: order.exchange.name),
-            target: order.exchange, operations: [.tail(order)],
-            logged: [
-                "key": .string(order.key), "unroutable": .bool(order.takesUnroutable), "rate": .integer(order.rate),
-            ],
-            request: ticket,
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                // Called only to throw if the exchange cannot be tailed.
-                _ = try await TailPlan.read(order, at: endpoint)
-                return BlastRadius { _ in
-                    [
-                        "While the tail runs, the messages that it matches count as routed, even if no queue gets them."
-                    ]
-                }
-            },
+        let work: ChangeOrder.Work = { context throws(EndpointError) in
+            let worker = try context.console.worker(MessageFeedWorker.self)
+            guard try await worker.begin(.tail(order), ticket, at: context.endpoint) else {
+                throw .notBegun("the tail", reason: "it was stopped")
+            }
+            return .accepted
+        }
+        return ConsoleOrder(
+            .tail(order, request: ticket, perform: work),
             willStart: { $0.showReading(.tail(order), ticket) },
-            perform: { context throws(EndpointError) in
-                let worker = try context.console.worker(MessageFeedWorker.self)
-                guard try await worker.begin(.tail(order), ticket, at: context.endpoint) else {
-                    throw .notBegun("the tail", reason: "it was stopped")
-                }
-                return .accepted
-            },
-            usesAMQP: true,
             didEnd: { state, result in
                 guard case .failure = result, state.feed?.ticket == ticket else { return [] }
                 // The Messages panel shows the failure itself, so clear the status line if that panel is open.

@@ -1,3 +1,4 @@
+internal import WarrenChanges
 package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit

@@ -67,55 +67,15 @@ extension PanelContext {
 
 extension ConsoleOrder {
     package static func setPolicy(_ policy: PolicyInfo) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "set", inProgress: "Setting", noun: policy.ref.noun, title: policy.title),
-            target: policy.id, operations: [.setPolicy(policy)],
-            logged: [
-                "pattern": .string(policy.pattern), "apply_to": .string(policy.appliesTo),
-                "priority": .integer(policy.priority), "definition": .object(policy.definition),
-            ],
-            readBlastRadius: { _, _ in BlastRadius { age in ["Applies at once: \(policy.settings) (\(age))."] } },
-            perform: { context throws(EndpointError) in
-                if policy.isOperator {
-                    try await context.endpoint.configuring.set([.operatorPolicy(policy)])
-                } else {
-                    try await context.endpoint.setPolicy(policy)
-                }
-                return .accepted
-            }, evidence: .policy(policy), creates: policy.ref)
+        ConsoleOrder(.setPolicy(policy), creates: policy.ref)
     }
 
     package static func clearPolicy(_ id: ObjectID) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(verb: "clear", inProgress: "Clearing", noun: "policy", title: id.name),
-            target: id, operations: [.clearPolicy(id, isOperator: false)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                try await .clearing(policy: id, isOperator: false, at: endpoint)
-            },
-            perform: { context throws(EndpointError) in
-                try await context.endpoint.clearPolicy(vhost: id.vhost, name: id.name)
-                return .accepted
-            },
-            evidence: .targetIsGone, removes: .policy(id))
+        ConsoleOrder(.clearPolicy(id), removes: .policy(id))
     }
 
     package static func clearOperatorPolicy(_ id: ObjectID) -> ConsoleOrder {
-        var consoleOrder = clear(
-            "operator policy", Setting.ID(.operatorPolicy, vhost: id.vhost, name: id.name)
-        ) { endpoint throws(EndpointError) in
-            try await .clearing(policy: id, isOperator: true, at: endpoint)
-        }
-        consoleOrder.removes = .operatorPolicy(id)
-        return consoleOrder
-    }
-}
-
-extension BlastRadius {
-    package static func clearing(
-        policy id: ObjectID, isOperator: Bool, at endpoint: any Inspecting
-    ) async throws(EndpointError) -> BlastRadius {
-        let reading = try await PolicyReach.read(endpoint, id, isOperator: isOperator)
-        return BlastRadius { reading.sentences(age: $0) }
+        ConsoleOrder(.clearOperatorPolicy(id), removes: .operatorPolicy(id))
     }
 }
 

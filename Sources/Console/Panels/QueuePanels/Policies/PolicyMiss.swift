@@ -1,3 +1,4 @@
+internal import WarrenChanges
 import WarrenManagementModel
 import WarrenPattern
 

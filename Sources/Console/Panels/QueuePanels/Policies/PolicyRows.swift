@@ -1,4 +1,5 @@
 import WarrenBasics
+internal import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel
@@ -70,14 +71,6 @@ extension PolicyInfo {
     /// Identifies the policy. The name is not enough, because a policy and an operator policy may share one.
     package var ref: ObjectRef { isOperator ? .operatorPolicy(id) : .policy(id) }
 
-    /// Its name, marked if it is an operator policy.
-    package var title: String { isOperator ? "\(name) (operator)" : name }
-
-    /// The policy's definition as `key=value` pairs, sorted by key.
-    package var settings: String {
-        definition.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
-    }
-
     /// Whether the form can edit the policy without altering its texts or settings.
     var isEditableInForm: Bool {
         let definitionText = Form.text(of: definition)
@@ -85,11 +78,6 @@ extension PolicyInfo {
         guard fitsInFields else { return false }
         let reparsedDefinition = try? Form.arguments(definitionText, field: .definition, known: .policyKeys)
         return reparsedDefinition == definition
-    }
-
-    /// Whether the broker reports this policy as the queue's policy or operator policy. The pattern is not checked.
-    package func applies(to queue: QueueInfo) -> Bool {
-        queue.vhost.exact == vhost.exact && (isOperator ? queue.operatorPolicy : queue.policy).exact == name.exact
     }
 
     /// The number of queues that the policy applies to; nil if that is unknown, for example because there are too many

@@ -43,10 +43,3 @@ struct QueueCheck: Sendable {
     /// A check that refuses streams. `reason` tells the user why the action does not work on a stream.
     static func noStream(_ reason: String) -> QueueCheck { QueueCheck { queue, _ in queue.isStream ? reason : nil } }
 }
-
-extension QueueInfo {
-    /// Why the broker would refuse to delete it; nil if it would not.
-    package var deletionRefusal: String? {
-        self.isProtected == true ? "the queue is protected: a plugin of the broker owns it" : nil
-    }
-}

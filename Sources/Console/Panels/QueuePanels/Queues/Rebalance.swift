@@ -18,21 +18,5 @@ extension Precondition {
 }
 
 extension ConsoleOrder {
-    /// Moves leaders of quorum queues until no node leads many more than another.
-    package static let rebalance = ConsoleOrder(
-        words: Words(verb: "spread", inProgress: "Spreading", noun: "leaders", title: "the leaders of quorum queues"),
-        target: ObjectID(vhost: "", name: "the leaders of quorum queues"), operations: [.moveLeaders],
-        readBlastRadius: { endpoint, _ throws(EndpointError) in
-            .rebalancing(try await ClusterSnapshot.readLeaders(endpoint))
-        },
-        perform: { context throws(EndpointError) in
-            try await context.endpoint(as: (any ReplicaInspecting).self).rebalanceLeaders()
-            return .accepted
-        })
-}
-
-extension BlastRadius {
-    static func rebalancing(_ cluster: ClusterSnapshot) -> BlastRadius {
-        BlastRadius { cluster.leaderSentences(age: $0) }
-    }
+    package static let rebalance = ConsoleOrder(.rebalance)
 }

@@ -102,53 +102,22 @@ extension Precondition {
 }
 
 extension ConsoleOrder {
-    static func addReplica(_ id: QueueID, node: String) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(
-                verb: "add member to", inProgress: "Adding a member to", queue: "\(id.name) on \(node)"),
-            target: id, operations: [.rearrangeReplicas],
-            logged: ["node": .string(node)],
-            perform: { context throws(EndpointError) in
-                try await context.endpoint(as: (any ReplicaInspecting).self)
-                    .addReplica(vhost: id.vhost, queue: id.name, node: node)
-                return .accepted
-            }, evidence: .member(of: id, node: node, exists: true))
-    }
+    static func addReplica(_ id: QueueID, node: String) -> ConsoleOrder { ConsoleOrder(.addReplica(id, node: node)) }
 
     static func removeReplica(_ id: QueueID, node: String) -> ConsoleOrder {
         ConsoleOrder(
-            words: Words(
-                verb: "remove member from", inProgress: "Removing a member from",
-                queue: "\(id.name) on \(node)"),
-            target: id, operations: [.rearrangeReplicas],
-            logged: ["node": .string(node)],
+            .removeReplica(id, node: node),
             refusal: { state in
                 // Other members may have gone down since the form was opened.
                 guard let queue = state.knownQueue else { return nil }
                 let isStillRemovable = state.removableMembers(of: queue).contains(node)
                 if isStillRemovable { return nil }
                 return "remove member: \(node) must stay, too few other members are up"
-            },
-            perform: { context throws(EndpointError) in
-                try await context.endpoint(as: (any ReplicaInspecting).self)
-                    .removeReplica(vhost: id.vhost, queue: id.name, node: node)
-                return .accepted
-            }, evidence: .member(of: id, node: node, exists: false))
+            })
     }
 
-    /// Moves a quorum queue's leader to the member on a node.
     package static func transferLeader(_ id: QueueID, to node: String) -> ConsoleOrder {
-        ConsoleOrder(
-            words: Words(
-                verb: "move leader of", inProgress: "Moving the leader of",
-                queue: "\(id.name) to \(node)"),
-            target: id, operations: [.moveLeaders],
-            logged: ["node": .string(node)],
-            perform: { context throws(EndpointError) in
-                try await context.endpoint(as: (any ReplicaInspecting).self)
-                    .transferLeader(vhost: id.vhost, queue: id.name, to: node)
-                return .accepted
-            })
+        ConsoleOrder(.transferLeader(id, to: node))
     }
 }
 

@@ -1,3 +1,4 @@
+internal import WarrenChanges
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit

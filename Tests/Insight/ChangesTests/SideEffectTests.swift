@@ -1,17 +1,10 @@
 import Foundation
 import Testing
-import WarrenClientPanels
-import WarrenConsoleKit
 import WarrenManagementModel
-import WarrenPanelKit
-import WarrenTerminal
+import WarrenMonitor
 import WarrenTestSupport
 
-@testable import WarrenAdminPanels
 @testable import WarrenChanges
-@testable import WarrenConsoleApp
-@testable import WarrenMonitor
-@testable import WarrenQueuePanels
 
 /// What the dialogs say on topologies that `SideEffectPropertyTests` cannot build or judge: plugins, missing figures,
 /// and harm that shows later.
@@ -27,7 +20,7 @@ struct SideEffectTests {
         var policyList: [PolicyInfo] = []
         /// Nil with the statistics switched off.
         var consumerList: [ConsumerInfo]? = []
-        var connectionList: [ConnectionInfo] = Fixture.decoded(#"[{"name":"client","vhost":"/"}]"#)
+        var connectionList: [ConnectionInfo] = decoded(#"[{"name":"client","vhost":"/"}]"#)
         /// The shovels and the upstreams. Every shovel is running.
         var parameters: [ParameterInfo] = []
         /// Nil without the plugin that lists them.
@@ -43,7 +36,7 @@ struct SideEffectTests {
             let defined = try runtimeParameters(vhost: nil).filter { $0.component == "shovel" }
             // As RabbitMQ 4.3.6 reports a local shovel.
             let reports: [ShovelInfo] = defined.flatMap {
-                Fixture.decoded(#"[{"vhost":"/","name":"\#($0.name)","state":"running","src_uri":"","dest_uri":""}]"#)
+                decoded(#"[{"vhost":"/","name":"\#($0.name)","state":"running","src_uri":"","dest_uri":""}]"#)
                     as [ShovelInfo]
             }
             return ShovelInfo.list(reports: reports, parameters: defined)
@@ -96,8 +89,8 @@ struct SideEffectTests {
         func policies(vhost: String?) -> [PolicyInfo] { policyList }
 
         /// The sentences that the confirmation of a change has for its side effects.
-        func says(_ consoleOrder: ConsoleOrder) async throws -> [String] {
-            try await consoleOrder.order.readConsequences(self).get().effects.sentences
+        func says(_ order: ChangeOrder) async throws -> [String] {
+            try await order.readConsequences(self).get().effects.sentences
         }
     }
 
@@ -137,7 +130,15 @@ struct SideEffectTests {
     private func id(_ name: String) -> ObjectID { ObjectID(vhost: "/", name: name) }
 
     private func queue(_ name: String, ready: Int = 20, _ change: (inout QueueInfo) -> Void = { _ in }) -> QueueInfo {
-        var queue = Fixture.queue(name, "classic", ready: ready, unacked: 0, rates: (0, 0, 0), consumers: 0)
+        var queue = QueueInfo(vhost: "/", name: name)
+        queue.type = .classic
+        queue.durable = true
+        queue.state = "running"
+        queue.node = "rabbit@mq-1"
+        queue.messages = ready
+        queue.messagesReady = ready
+        queue.messagesUnacknowledged = 0
+        queue.consumers = 0
         change(&queue)
         return queue
     }
@@ -149,7 +150,7 @@ struct SideEffectTests {
         return exchange
     }
 
-    private func deletion(_ name: String) -> ConsoleOrder { .deleteQueue(id(name), ifEmpty: false, ifUnused: false) }
+    private func deletion(_ name: String) -> ChangeOrder { .deleteQueue(id(name), ifEmpty: false, ifUnused: false) }
 
     private func policy(named name: String = "cap", priority: Int = 0, _ definition: [String: JSONValue]) -> PolicyInfo
     {
@@ -167,7 +168,9 @@ struct SideEffectTests {
             $0.messages = 70
         }
         let broker = Broker(queueList: [jobs], policyList: [policy(settings)])
-        func adding(_ more: [String: JSONValue]) -> BrokerOperation { .setPolicy(policy(settings.merging(more) { $1 })) }
+        func adding(_ more: [String: JSONValue]) -> BrokerOperation {
+            .setPolicy(policy(settings.merging(more) { $1 }))
+        }
         let endings = [
             adding(["dead-letter-strategy": "at-most-once"]), adding(["overflow": "drop-head"]),
             .clearPolicy(id("cap"), isOperator: false),
@@ -288,7 +291,7 @@ struct SideEffectTests {
         #expect(
             try await broker.says(deletion("jobs")).first
                 == "Also deletes 12 auto-delete exchanges: x0, x1, x2, x3, x4 and 7 more.")
-        #expect(try await deletion("jobs").order.readConsequences(broker).get().undo?.steps.count == 25)
+        #expect(try await deletion("jobs").readConsequences(broker).get().undo?.steps.count == 25)
     }
 
     @Test("removing one of two bindings of a consistent-hash exchange says that the queue gets nothing more")
@@ -335,7 +338,7 @@ struct SideEffectTests {
             $0.policy = "cap"
             $0.effectivePolicyDefinition = ["max-length": 20]
         }
-        let publish = ConsoleOrder.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
+        let publish = ChangeOrder.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
         let drop = ["A length limit drops 1 message from the head of jobs."]
         #expect(try await Broker(queueList: [free], lateStatistics: [full]).says(publish) == [])
         #expect(try await Broker(queueList: [full], lateStatistics: [free]).says(publish) == drop)
@@ -392,7 +395,7 @@ struct SideEffectTests {
                     definition: ["federation-upstream": "far"])
             ],
             parameters: [ParameterInfo(vhost: "/", component: "federation-upstream", name: "far", value: upstream)],
-            links: Fixture.decoded(link))
+            links: decoded(link))
     }
 
     /// Seen on RabbitMQ 4.3.6.
@@ -515,63 +518,19 @@ struct SideEffectTests {
         #expect(try await broker.predicts(.declareQueue(id("jobs"), work)).hasSuffix("there is no queue jobs.dlq."))
     }
 
-    @Test("a form whose change has side effects leads to a confirmation, and sends nothing before")
-    func formAsks() throws {
-        var state = try Fixture.console(monitor: Fixture.objects())
-        let asked = state.press(["P", .enter])
-        let effects = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
-        #expect(!(asked + effects).contains { if case .perform = $0 { true } else { false } })
-        #expect(state.render().text.contains("A length limit drops 1 message from the head of invoices."))
-        #expect(state.press([.tab, .enter]).contains { if case .perform = $0 { true } else { false } })
-    }
-
-    @Test("no to the side effects of a form brings the form back with what was typed")
-    func formComesBack() throws {
-        var state = try Fixture.console(monitor: Fixture.objects())
-        _ = state.press(["P"])
-        state.enter(text: "typed")
-        let typed = try #require(state.form).fields.map(\.text)
-        let asked = state.press([.enter])
-        _ = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
-        #expect(state.form == nil && state.press([.escape]).isEmpty)
-        #expect(state.form?.fields.map(\.text) == typed && typed.contains { $0.contains("typed") })
-        #expect(state.press([.escape]).isEmpty && state.dialog == nil)
-    }
-
-    @Test("marked queues are not deleted before their common side effects are on the screen")
-    func marked() throws {
-        var state = try Fixture.console(monitor: Fixture.objects())
-        let asked = state.press(["j", " ", " ", .control("d")])
-        #expect(state.press([.tab, .enter]).isEmpty)
-        _ = state.answer(asked, with: SideEffects(exchanges: [exchange("events")]))
-        #expect(state.render().text.contains("Also deletes 1 auto-delete exchange: events."))
-        #expect(state.press([.enter]).contains(.perform(deletion("orders.eu"))))
-    }
-
-    @Test("a screen that is too low for all sentences says how many lines are missing")
-    func lowScreen() throws {
-        var state = try Fixture.console(columns: 60, rows: 10, monitor: Fixture.objects())
-        let effects = SideEffects(warnings: [
-            .deadLettersLost: ["a"], .alternateLost: ["b"],
-            .newLoss(LossCondition(kind: .retainsBytes, threshold: 5)): ["c"],
-        ])
-        let asked = state.press([.control("d")])
-        _ = state.answer(asked, with: effects)
-        #expect(state.render().text.contains(" 3 more: pgdn "))
-    }
-
-    @Test("a protected queue or vhost cannot be deleted, and the key says why")
-    func protection() async throws {
+    @Test("a protected queue cannot be deleted")
+    func protection() async {
         let protected = queue("jobs") { $0.isProtected = true }
-        var state = try Fixture.console(monitor: Fixture.monitor(queues: [protected]))
-        _ = state.press([.control("d")])
-        #expect(state.dialog == nil && state.status?.text.contains("the queue is protected") == true)
         await #expect(throws: EndpointError.self) { try await Broker(queueList: [protected]).says(deletion("jobs")) }
+    }
+}
 
-        var vhost = VhostInfo(name: "shop")
-        vhost.isProtected = true
-        let monitor = Fixture.monitor { $0[.listedVhosts] = Sample(value: [ListedVhost(info: vhost)]) }
-        state = try Fixture.console(monitor: monitor, panel: .vhosts)
-        #expect(state.refusal(of: .deleteVhost)?.hasPrefix("the vhost is protected from deletion") == true)
+/// Reads a JSON array; a mistake in it fails the test.
+private func decoded<Item: Decodable>(_ json: String) -> [Item] {
+    do {
+        return try JSONDecoder().decode([Item].self, from: Data(json.utf8))
+    } catch {
+        Issue.record(error)
+        return []
     }
 }

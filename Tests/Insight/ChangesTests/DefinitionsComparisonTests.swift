@@ -1,13 +1,9 @@
 import Foundation
 import Testing
-import WarrenConsoleKit
 import WarrenManagementModel
-import WarrenPanelKit
-import WarrenTerminal
+import WarrenTestSupport
 
 @testable import WarrenChanges
-@testable import WarrenConsoleApp
-@testable import WarrenMonitor
 
 /// One topology as three brokers export it, trimmed.
 private let exports = [
@@ -160,15 +156,4 @@ struct DefinitionsComparisonTests {
         }
     }
 
-    @Test("a read-only console compares, keeps the differences through a refresh, and does not import")
-    func readOnly() throws {
-        var state = try Fixture.console(monitor: Fixture.objects(), isReadOnly: true, panel: .definitions)
-        let comparison = try compare(#"{"queues": [{"name": "new", "vhost": "v"}]}"#)
-        for case .perform(let consoleOrder) in state.press(["O", .enter]) {
-            _ = state.update(.performed(consoleOrder, .success(.compared(comparison))), at: state.now)
-        }
-        _ = state.update(.monitor(Fixture.objects()), at: state.now)
-        #expect(state.lines[4].hasPrefix(">+ queue new") && state.lines[5].hasPrefix(" = queue q"))
-        #expect(state.press(["A"]).isEmpty && state.status?.text.contains("read-only") == true)
-    }
 }

@@ -1,27 +1,29 @@
 import Foundation
-import WarrenChanges
-import WarrenManagementModel
-import WarrenPanelKit
+package import WarrenManagementModel
 
 /// A runtime parameter or a global parameter. Passwords are hidden before a parameter is stored in the polled list.
-struct ListedParameter: Hashable, Sendable, Encodable {
+package struct ListedParameter: Hashable, Sendable, Encodable {
     /// The component name that the list and the form use for global parameters, which have no component.
-    static let global = "global"
+    package static let global = "global"
 
     /// Nil for a global parameter.
-    var vhost: String?
-    var component: String
-    var name: String
-    var value: JSONValue
+    package var vhost: String?
+    package var component: String
+    package var name: String
+    package var value: JSONValue
 
-    var id: ObjectID { ObjectID(vhost: vhost ?? "", name: name) }
+    package init(vhost: String? = nil, component: String, name: String, value: JSONValue) {
+        self.vhost = vhost
+        self.component = component
+        self.name = name
+        self.value = value
+    }
 
-    /// The reference includes the component, because a shovel and an upstream may have the same name.
-    package var ref: ObjectRef { ObjectRef(.parameters, id, noun: "\(component) parameter") }
+    package var id: ObjectID { ObjectID(vhost: vhost ?? "", name: name) }
 
     /// The same parameter with its passwords hidden, for display. If the name of a global parameter suggests a secret,
     /// its whole value is hidden.
-    var hidingPasswords: ListedParameter {
+    package var hidingPasswords: ListedParameter {
         let isSecretGlobal = vhost == nil && JSONValue.isSecret(name)
         var copy = self
         copy.value = isSecretGlobal ? .string(.hiddenPassword) : value.hidingPasswords
@@ -30,7 +32,9 @@ struct ListedParameter: Hashable, Sendable, Encodable {
 
     /// Reads the global parameters and the runtime parameters of `vhost`, or of all vhosts if it is nil. Passwords are
     /// not hidden.
-    static func read(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> [ListedParameter] {
+    package static func read(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError)
+        -> [ListedParameter]
+    {
         let endpoint = try endpoint.configuring
         let globalParameters = try await endpoint.settings([.globalParameter], vhost: nil, name: nil).globalParameters
         let runtimeParameters = try await endpoint.runtimeParameters(vhost: vhost)
@@ -41,8 +45,8 @@ struct ListedParameter: Hashable, Sendable, Encodable {
     }
 
     /// The parameter as the broker has it now, with its passwords; nil if there is none.
-    func readCurrent(_ endpoint: any Inspecting) async throws(EndpointError) -> ListedParameter? {
-        try await Self.read(endpoint, vhost: vhost).first { $0.ref == ref }
+    package func readCurrent(_ endpoint: any Inspecting) async throws(EndpointError) -> ListedParameter? {
+        try await Self.read(endpoint, vhost: vhost).first { $0.id == id && $0.component == component }
     }
 }
 
@@ -55,7 +59,7 @@ extension JSONValue {
     ///   - stored: The broker's value. It replaces each part that the user has not edited.
     /// - Returns: Nil if an edited part still contains `***`. The edit may have changed a URI's host, which must not be
     ///   sent the stored password.
-    func restoringPasswords(shown: JSONValue?, stored: JSONValue?) -> JSONValue? {
+    package func restoringPasswords(shown: JSONValue?, stored: JSONValue?) -> JSONValue? {
         if self == shown { return stored }
         switch (self, shown, stored) {
         case (.object(let fields), .object(let shown)?, .object(let stored)?):
@@ -83,7 +87,7 @@ extension JSONValue {
 
     /// The value with `password` in place of every hidden password (`***`), whether that is a whole string or a part of
     /// a URI.
-    func filling(password: String) -> JSONValue {
+    package func filling(password: String) -> JSONValue {
         switch self {
         case .string(.hiddenPassword): return .string(password)
         case .string(let text):

@@ -1,5 +1,5 @@
 import WarrenBasics
-import WarrenManagementModel
+package import WarrenManagementModel
 
 extension ChangeOrder {
     /// Imports the differences in `comparison`, but fails if the broker has changed since they were found. After the
@@ -34,6 +34,45 @@ extension ChangeOrder {
                     ?? .accepted
             })
     }
+
+    /// Writes the definitions of the broker, or of one vhost, to a new file. It changes nothing on the broker, but is an
+    /// order so that it appears in the action log: the file holds password hashes.
+    package static func exportDefinitions(to path: String, vhost: String?) -> ChangeOrder {
+        ChangeOrder(
+            words: Words(verb: "export to", inProgress: "Exporting to", noun: "definitions", title: path),
+            target: ObjectID(vhost: vhost ?? "", name: path), operations: [],
+            perform: { clients throws(EndpointError) in
+                try await DefinitionsSource.read(clients.endpoint, vhost: vhost).write(file: path)
+                return .accepted
+            },
+            onlyReads: true)
+    }
+
+    /// Compares the broker's definitions with those that `read` returns.
+    ///
+    /// - Parameters:
+    ///   - name: Identifies the source to the user, so it must not contain a password.
+    ///   - vhost: The only vhost to compare; nil for the whole broker.
+    ///   - takesPasswords: Whether an import would give existing users the source's passwords.
+    ///   - stripsMirroring: Whether to drop the `ha-*` keys from the source before comparing.
+    ///   - read: Reads the source, which is a file or another broker.
+    package static func compare(
+        with name: String, vhost: String?, takesPasswords: Bool, stripsMirroring: Bool = false,
+        read: @escaping @Sendable (any BrokerClients) async throws(EndpointError) -> DefinitionsSource
+    ) -> ChangeOrder {
+        ChangeOrder(
+            words: Words(verb: "compare with", inProgress: "Comparing with", noun: "definitions", title: name),
+            target: ObjectID(vhost: vhost ?? "", name: name), operations: [],
+            perform: { clients throws(EndpointError) in
+                let source = try await read(clients)
+                let request = DefinitionsComparison.Request(
+                    source: stripsMirroring ? source.withoutMirroring : source, vhost: vhost,
+                    takesPasswords: takesPasswords)
+                return .compared(try await request.compare(with: clients.endpoint))
+            },
+            onlyReads: true)
+    }
+
 }
 
 extension DefinitionsComparison {

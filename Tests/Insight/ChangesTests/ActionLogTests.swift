@@ -1,23 +1,24 @@
 import Foundation
 import Testing
 import WarrenManagementModel
-import WarrenPanelKit
-import WarrenQueuePanels
+import WarrenTestSupport
 
 @testable import WarrenChanges
-@testable import WarrenConsoleApp
 
 @Test("every change is a line of JSON in a file that only its owner can read")
 func actionLog() throws {
     let folder = FileManager.default.temporaryDirectory.appending(path: "warren-log-\(UUID())")
     defer { try? FileManager.default.removeItem(at: folder) }
     let log = ActionLog.standard(environment: ["XDG_STATE_HOME": folder.path, "HOME": "/nowhere"])
-    let purge = ConsoleOrder.purgeQueue(QueueID(vhost: "/", name: "a\n\"b"))
+    let purge = ChangeOrder.purgeQueue(QueueID(vhost: "/", name: "a\n\"b"))
     let time = Date(timeIntervalSince1970: 1_700_000_000.25)
-    try log.append(ActionRecord(purge.order, endpoint: "demo@local", time: time))
-    try log.append(ActionRecord(purge, endpoint: "demo@local", time: time, result: .success(.removed(1_000))))
-    try log.append(
-        ActionRecord(purge, endpoint: "demo@local", time: time, result: .failure(.timedOut("x", after: .seconds(5)))))
+    var record = ActionRecord(purge, endpoint: "demo@local", time: time)
+    try log.append(record)
+    record.end(with: .success(.removed(1_000)), at: time)
+    try log.append(record)
+    record = ActionRecord(purge, endpoint: "demo@local", time: time)
+    record.end(with: .failure(.timedOut("x", after: .seconds(5))), at: time)
+    try log.append(record)
 
     let lines = try String(contentsOf: log.file, encoding: .utf8).split(separator: "\n")
     let records = try lines.map { try JSONDecoder().decode(ActionRecord.self, from: Data($0.utf8)) }

@@ -1,0 +1,53 @@
+import WarrenBasics
+package import WarrenManagementModel
+
+extension ChangeOrder {
+    package static func bind(_ binding: BindingInfo) -> ChangeOrder {
+        ChangeOrder(
+            words: Words(verb: "bind", inProgress: "Binding", noun: "binding", title: binding.title),
+            target: binding.destinationID, operations: [.bind(binding)],
+            logged: binding.logged,
+            perform: { clients throws(EndpointError) in
+                try await clients.endpoint.bind(binding)
+                return .accepted
+            }, evidence: .binding(binding))
+    }
+
+    package static func unbind(_ binding: BindingInfo) -> ChangeOrder {
+        ChangeOrder(
+            words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
+            target: binding.destinationID, operations: [.unbind(binding)],
+            logged: binding.logged,
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
+                guard try await endpoint.bindings(.fromExchange(binding.sourceID)).contains(binding) else {
+                    throw .notFound("the binding from '\(binding.source)' to '\(binding.destination)'")
+                }
+                return BlastRadius { _ in
+                    [binding.removalSentence]
+                }
+            },
+            perform: { clients throws(EndpointError) in
+                try await clients.endpoint.unbind(binding)
+                return .accepted
+            }, evidence: .targetIsGone)
+    }
+}
+
+extension BindingInfo {
+    fileprivate var title: String { "\(source) → \(destination)" }
+
+    fileprivate var logged: [String: JSONValue] {
+        [
+            "source": .string(source), "destination_type": .string(destinationType.rawValue),
+            "routing_key": .string(routingKey), "arguments": .object(arguments),
+        ]
+    }
+
+    /// Tells the user which messages are no longer routed once this binding is removed.
+    fileprivate var removalSentence: String {
+        let key = routingKey.isEmpty ? "without a key" : "with key \(routingKey)"
+        let pairs = arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        let argumentsClause = pairs.isEmpty ? "" : " and \(pairs.joined(separator: " "))"
+        return "Messages \(key)\(argumentsClause) no longer go from \(source) to \(destination)."
+    }
+}

@@ -1,0 +1,46 @@
+import WarrenBasics
+package import WarrenManagementModel
+import WarrenTopology
+
+extension ChangeOrder {
+    /// Closes the connection called `name`. Dialogs show the client's name, `client`, if it is given. The broker passes
+    /// `reason` on to the client.
+    package static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> ChangeOrder {
+        ChangeOrder(
+            words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: client ?? name),
+            target: ObjectID(vhost: "", name: name), operations: [.closeConnection(name)],
+            logged: ["reason": .string(reason)],
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
+                let page = try await endpoint.connections(ListRequest(nameFilter: name))
+                guard let connection = page.items.first(where: { $0.name == name }) else {
+                    throw .notFound("connection '\(name)'")
+                }
+                return .closing(connection)
+            },
+            perform: { clients throws(EndpointError) in
+                // If the consumers cannot be read, the result makes no promise to watch them.
+                let watch = try? await AckWatch(beforeClosing: name, at: clients.endpoint)
+                try await clients.endpoint.closeConnection(name: name, reason: reason)
+                return watch.map(OrderResult.closed) ?? .accepted
+            }, evidence: .targetIsGone)
+    }
+}
+
+extension BlastRadius {
+    package static let closingCaveat =
+        "Deliveries that await a manual ack are requeued. Many workers then exit or stop consuming, so restart the worker instead if you can."
+
+    package static func closing(_ connection: ConnectionInfo) -> BlastRadius {
+        let channels = connection.channels.map { $0.counting("channel") }
+        // Several connections may have the same client name, so add the address unless the title already contains it.
+        var addressNote = ""
+        if let address = connection.address, !connection.title.contains(address) { addressNote = " at " + address }
+        let client = "\(connection.title)\(addressNote) (user \(connection.user ?? "–"))"
+        return BlastRadius { age in
+            [
+                "\(client) loses \(channels ?? "its channels") (\(age)).",
+                closingCaveat, ClientLibrary(connection)?.closingRisk,
+            ].compactMap { $0 }
+        }
+    }
+}

@@ -1,0 +1,80 @@
+import WarrenBasics
+package import WarrenManagementModel
+package import WarrenMessagesModel
+
+extension ChangeOrder {
+    package static let holdingSummary =
+        "No consumer gets these messages until you close the browser or are idle for two minutes."
+
+    /// Reads the first messages of a queue and holds them unacked. `sendBack` is the move that is to follow, if any, and
+    /// `request` tells this reading from others.
+    package static func browse(
+        _ lookOrder: MoveOrder, for sendBack: MoveOrder?, request: some Hashable & Sendable, perform: @escaping Work
+    ) -> ChangeOrder {
+        ChangeOrder(
+            words: Words(verb: "read", inProgress: "Reading", queue: lookOrder.from.name),
+            target: lookOrder.from, operations: [.move(lookOrder)], logged: ["count": .integer(lookOrder.count)],
+            request: request,
+            readBlastRadius: { endpoint, effects throws(EndpointError) in
+                guard let sendBack else { return BlastRadius { _ in [holdingSummary] + effects.planDetails } }
+                return try await radius(ofSendingBack: sendBack, effects, at: endpoint)
+            }, perform: perform,
+            usesAMQP: true)
+    }
+
+    /// The text of the dialog that confirms sending dead letters back to their origin. Normally a second dialog follows
+    /// once the messages have been read. Cancelling that one requeues them. So if the queue could drop requeued
+    /// messages, this dialog is the only one, and carries all the warnings.
+    private static func radius(ofSendingBack sendBack: MoveOrder, _ effects: SideEffects, at endpoint: any Inspecting)
+        async throws(EndpointError) -> BlastRadius
+    {
+        let plan = try await MovePlan.read(sendBack, at: endpoint)
+        guard plan.isHarmedByReturn else {
+            return BlastRadius { _ in
+                [
+                    sendBack.summary,
+                    "The messages are read first. You then see where they will go, and confirm.",
+                ] + effects.planDetails
+            }
+        }
+        let notice = MoveNotice(plan)
+        return BlastRadius(needsTypedName: notice.risksLoss, warnings: notice.targetWarnings) { _ in
+            [sendBack.summary, MoveNotice.onlyQuestion] + notice.destinations
+        }
+    }
+
+    /// Deletes the listed messages of `order`, which `description` describes.
+    package static func drop(_ order: MoveOrder, description: String, perform: @escaping Work) -> ChangeOrder {
+        var drop = move(order)
+        drop.readBlastRadius = { _, _ in
+            BlastRadius(lostMessages: order.listed.count) { _ in
+                [description, "They are deleted permanently, not dead-lettered. The other messages stay."]
+            }
+        }
+        drop.perform = perform
+        return drop
+    }
+
+    /// Copies the messages that pass through an exchange. `request` tells this tail from others.
+    package static func tail(_ order: TailOrder, request: some Hashable & Sendable, perform: @escaping Work)
+        -> ChangeOrder
+    {
+        ChangeOrder(
+            words: Words(verb: "tail", inProgress: "Tailing", noun: "exchange", title: order.exchange.name),
+            target: order.exchange, operations: [.tail(order)],
+            logged: [
+                "key": .string(order.key), "unroutable": .bool(order.takesUnroutable), "rate": .integer(order.rate),
+            ],
+            request: request,
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
+                // Called only to throw if the exchange cannot be tailed.
+                _ = try await TailPlan.read(order, at: endpoint)
+                return BlastRadius { _ in
+                    [
+                        "While the tail runs, the messages that it matches count as routed, even if no queue gets them."
+                    ]
+                }
+            }, perform: perform,
+            usesAMQP: true)
+    }
+}
