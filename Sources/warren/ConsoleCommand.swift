@@ -68,6 +68,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     private func runOnEmbeddedBroker(_ remote: EndpointOptions) async throws {
         let isEphemeral = broker.data == nil
         var settings = try display.settings(label: isEphemeral ? "ephemeral" : nil)
+        settings.keepsData = !isEphemeral
         settings.isEmbedded = true
         settings.copiesOwner = broker.identity
         let log = EventLog(.program)

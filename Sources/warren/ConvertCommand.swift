@@ -24,12 +24,14 @@ extension MessagesCommand {
 
         @Argument(help: ArgumentHelp("The broker's address, then the queues.", valueName: "address-queue")) var words:
             [String] = []
-        @Flag(help: "Print the plan and change nothing.") var dryRun = false
+
         @Flag(
             help: "Convert even if messages cannot keep their exchange or key, so that retries through these are lost.")
         var allowReaddressing = false
         @OptionGroup var options: Consent
         @OptionGroup var logging: LogOptions
+
+        private var dryRun: Bool { options.dryRun }
 
         func run() async throws {
             // Any number of further queues may follow the first.
@@ -50,7 +52,8 @@ extension MessagesCommand {
                 for plan in plans where plan.radius.effects.conversionStage == .interrupted {
                     Main.standardError("\(plan.order.target.name): resuming; \(ConversionResult.duplicates)".visible)
                 }
-                try await changes.carryOut(plans, risk: "run the command again to finish the conversion")
+                try await changes.carryOut(
+                    plans, areCurrent: options.yes, risk: "run the command again to finish the conversion")
             }
         }
 

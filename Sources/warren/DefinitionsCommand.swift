@@ -83,6 +83,7 @@ struct DefinitionsCommand: Subcommand {
         @OptionGroup var remote: EndpointOptions
         @OptionGroup var source: SourceOptions
         @Flag(help: "Import the differences.") var yes = false
+        @Flag(help: "Print what would happen, and change nothing.") var dryRun = false
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
         @OptionGroup var logging: LogOptions
 
@@ -90,9 +91,17 @@ struct DefinitionsCommand: Subcommand {
             let (remote, file) = try source.brokerAndFile(remote, for: .changing)
             try await remote.withEndpoint { endpoint, target in
                 // Without `--yes` the broker is only read, so it may stay locked.
-                let changes = try ShellChanges(at: endpoint, of: target, unlock: unlock, isDryRun: !yes)
+                let changes = try ShellChanges(at: endpoint, of: target, unlock: unlock, isDryRun: dryRun || !yes)
                 var comparison = try await source.request(file: file, vhost: remote.vhost).compare(with: endpoint)
                 Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
+                if dryRun {
+                    if comparison.sentCount > 0 { _ = try await plan(comparison, by: changes) }
+                    Main.warn("this was a dry run, so nothing was changed")
+                    if comparison.blockedCount > 0 {
+                        throw Failure("definitions that cannot be imported: \(comparison.blockedCount)", .no)
+                    }
+                    return
+                }
                 if comparison.sentCount > 0 {
                     guard case .compared(let newComparison) = try await send(comparison, by: changes) else {
                         if comparison.loginWarning != nil { return print("Imported.") }
@@ -108,14 +117,23 @@ struct DefinitionsCommand: Subcommand {
             }
         }
 
+        /// Plans an import, and prints its warnings.
+        private func plan(_ comparison: DefinitionsComparison, by changes: ShellChanges) async throws
+            -> ShellChanges.Plan
+        {
+            if let warning = comparison.loginWarning { Main.warn(warning) }
+            let plan = try await changes.plan([.importDefinitions(comparison, isFiltered: false)])[0]
+            for sentence in plan.radius.effects.sentences { Main.warn(sentence) }
+            return plan
+        }
+
         /// Prints the warnings about an import, and sends it if `--yes` was given.
         private func send(_ comparison: DefinitionsComparison, by changes: ShellChanges) async throws -> OrderResult {
-            let order = ChangeOrder.importDefinitions(comparison, isFiltered: false)
-            if let warning = comparison.loginWarning { Main.warn(warning) }
-            for sentence in try await changes.plan([order]).flatMap(\.radius.effects.sentences) { Main.warn(sentence) }
+            let plan = try await plan(comparison, by: changes)
             guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }
+            let result = try await changes.carryOut(plan, isCurrent: true)
             do {
-                return try await changes.carryOut(order).get()
+                return try result.get()
             } catch {
                 let caveat = error.isBeforeSending ? "" : "; it may be partly imported; diff shows the rest"
                 throw Failure(error.message + caveat, error.changeStatus)

@@ -71,6 +71,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
 
     private func demoSettings() throws -> ConsoleSettings {
         var settings = try display.settings(label: broker.data == nil ? "demo, ephemeral" : "demo")
+        settings.keepsData = broker.data != nil
         settings.hasTour = Screen.isAvailable
         // The demo's consumers need only milliseconds for a message, so the diagnosis can wait just 3 seconds before it
         // reports a stuck one. The demo's problems then appear soon after the start.

@@ -108,6 +108,8 @@ struct DrillCommand: Subcommand {
         @Option(help: "Repeat the random choices of an earlier run.")
         var seed: UInt64?
 
+        @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
+
         @Option(help: "text or json.")
         var format = Format.text
 
@@ -178,9 +180,15 @@ struct DrillCommand: Subcommand {
             let cleanupRisk = "nodes may be down, and queues warren.drill.* may be left behind"
             let outcome = await Result {
                 try await StopSignals.run(cleaningUpWithin: Self.cleanupPatience, else: cleanupRisk) { [options] in
-                    try await runAll(drills) { drill, progress in
-                        guard let remoteBroker else { return await scratchCluster.run(drill, progress: progress) }
-                        return await drill.run(on: remoteBroker, options: options, progress: progress)
+                    // Drills on a throw-away cluster are not logged.
+                    let nodes = remoteBroker?.nodes.prefix(1) ?? []
+                    let title = ObjectID(
+                        vhost: nodes.first?.virtualHost ?? "", name: drills.map(\.rawValue).joined(separator: ", "))
+                    return try await ActionLog.standard.logging("run", "drill", title, at: nodes.map(\.description)) {
+                        try await runAll(drills) { drill, progress in
+                            guard let remoteBroker else { return await scratchCluster.run(drill, progress: progress) }
+                            return await drill.run(on: remoteBroker, options: options, progress: progress)
+                        }
                     }
                 }
             }
@@ -201,6 +209,7 @@ struct DrillCommand: Subcommand {
                     // An invalid --management is reported below.
                     management: management.first.flatMap { try? EndpointURL($0) })
             }
+            try nodes.checkAllowed(unlock: unlock)
             for warning in nodes.compactMap(\.verificationWarning) { Main.warn(warning) }
             if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("every --uri must use the same vhost", .usage) }
             let endpoints = try managementEndpoints(loggingInLike: nodes[0], environment: environment)

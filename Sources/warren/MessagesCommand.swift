@@ -60,6 +60,7 @@ struct MessagesCommand: Subcommand {
                 throw Failure(
                     "--take requires a file: a message that is sent to standard output is not safe on disk", .usage)
             }
+            if options.consent.dryRun { return try await save(to: "standard output") }
             options.printsMessages = true
             try await StandardStream.printFile(writtenBy: save)
         }
@@ -194,6 +195,7 @@ struct MessagesCommand: Subcommand {
 
     /// The options that name the broker and say what the user permits, such as skipping the confirmation.
     struct Consent: ParsableArguments {
+        @Flag(help: "Print what would happen, and change nothing.") var dryRun = false
         @Flag(help: "Do not ask for confirmation.") var yes = false
         @Flag(help: "Keep no safety copy of messages that the broker could drop.") var noCopy = false
         @Flag(help: "Include messages published over AMQP 1.0 or MQTT, although they lose some fields.")
@@ -216,6 +218,7 @@ struct MessagesCommand: Subcommand {
                 "Only the messages that match this filter.", discussion: MessageSelection.hint, valueName: "filter"))
         var only = ""
         @Option(help: ArgumentHelp("At most this many messages.", valueName: "number")) var count: Int?
+        @Option(help: ArgumentHelp("At most this many messages a second.", valueName: "number")) var rate: Int?
         @OptionGroup var consent: Consent
 
         /// Whether the messages are written to standard output, so that the result goes to standard error. This is not
@@ -267,10 +270,13 @@ struct MessagesCommand: Subcommand {
                 var order = makeOrder(vhost)
                 order.selection = selection
                 order.count = count ?? order.count
+                order.rate = rate
+                if let problem = order.rateProblem { throw Failure("--rate: \(problem)", .usage) }
                 order.allowsConversion = consent.allowConversion
                 order.safetyCopies = consent.safetyCopies(of: broker)
-                let changes = try ShellChanges(at: endpoint, of: broker, unlock: consent.unlock)
-                try otherBroker?.checkAllowed(unlock: consent.unlock)
+                let changes = try ShellChanges(
+                    at: endpoint, of: broker, unlock: consent.unlock, isDryRun: consent.dryRun)
+                if !consent.dryRun { try otherBroker?.checkAllowed(unlock: consent.unlock) }
                 try await changes.checkReadiness(for: order)
                 var destination: MessageMover.Destination?
                 var heading = "Queue \(order.from.name) in vhost \(order.from.vhost) on \(endpoint.address)"
@@ -281,20 +287,26 @@ struct MessagesCommand: Subcommand {
                     destination = MessageMover.Destination(targetBroker.mover, at: targetEndpoint, vhost: targetVhost)
                     heading += "; the target is in vhost \(targetVhost) on \(targetEndpoint.address)"
                 }
+                // `sendBack` holds messages before it asks. That must not happen at a rate, in a dry run, or if the question
+                // could not be answered.
+                let canConfirm = yes || LoginPrompt.isAvailable
+                let readsFirst = order.target == .origin && canConfirm && order.rate == nil && !consent.dryRun
+                if order.target == .origin, !readsFirst { order.isReviewed = false }
+                if consent.dryRun {
+                    let plan = try await changes.mover.plan(order, at: endpoint, to: destination)
+                    Main.standardOutput(description(of: plan, heading: heading).map(\.visible).joined(separator: "\n"))
+                    return Main.warn("this was a dry run, so nothing was changed")
+                }
+
                 // Report earlier moves whose process was killed, before this move is added to the action log.
                 for interruptedMove in try ActionLog.standard.claimInterruptedMoves() {
                     Main.warn(interruptedMove.interruption())
                 }
-                let tally: MoveTally
-                // `sendBack` reads messages before it asks, so avoid it if the question could not be answered.
-                // `confirmAndMove` then fails at its question, before it has read any.
-                let canConfirm = yes || LoginPrompt.isAvailable
-                if order.target == .origin, canConfirm {
-                    tally = try await sendBack(order, changes, by: broker.mover, at: endpoint, heading: heading)
-                } else {
-                    tally = try await confirmAndMove(
-                        order, changes, by: broker.mover, at: endpoint, to: destination, heading: heading)
-                }
+
+                let tally =
+                    readsFirst
+                    ? try await sendBack(order, changes, at: endpoint, heading: heading)
+                    : try await confirmAndMove(order, changes, at: endpoint, to: destination, heading: heading)
                 printResult(tally, of: order)
                 try failIfIncomplete(tally, of: order)
             }
@@ -308,13 +320,17 @@ struct MessagesCommand: Subcommand {
         /// Plans a move, asks for confirmation, and carries it out. `heading` names the queue and the broker in the
         /// question. `destination` is nil unless the target is in another vhost or on another broker.
         private func confirmAndMove(
-            _ order: MoveOrder, _ changes: ShellChanges, by mover: MessageMover, at endpoint: RemoteEndpoint,
+            _ order: MoveOrder, _ changes: ShellChanges, at endpoint: RemoteEndpoint,
             to destination: MessageMover.Destination?, heading: String
         ) async throws -> MoveTally {
+            let mover = changes.mover
             let plan = try await mover.plan(order, at: endpoint, to: destination)
+            if order.target == .origin, let refusal = try await refusal(of: plan, changes, at: endpoint) {
+                return refusal
+            }
             try await confirm(plan, heading: heading)
-            return try await runUntilSignal {
-                try await carryOut(order, changes) { report throws(EndpointError) in
+            return try await runUntilSignal(plan, changes) {
+                try await carryOut(plan, changes, to: destination, isCurrent: yes) { report throws(EndpointError) in
                     // Plan again unless `--yes` skipped the question, because the broker may have changed meanwhile.
                     let currentPlan = yes ? plan : try await mover.plan(order, at: endpoint, to: destination)
                     return try await mover.move(currentPlan, at: endpoint, to: destination, report: report)
@@ -332,12 +348,8 @@ struct MessagesCommand: Subcommand {
             }
         }
 
-        /// Prints what the move will do, and asks for confirmation. With `--yes` it does not ask, and prints the
-        /// description only if there are warnings. `heading` is the first line, which names the queue and the broker.
-        private func confirm(_ plan: MovePlan, heading: String, adding extraLines: [String] = []) async throws {
-            let notice = MoveNotice(plan)
+        private func description(of plan: MovePlan, heading: String) -> [String] {
             let order = plan.order
-            if yes, notice.warnings.isEmpty { return }
             let onlyReadsMessages = order.isLook
             let summary = onlyReadsMessages ? "The messages must be read to find their origins." : order.summary
             var lines = ["\(heading).", summary]
@@ -345,7 +357,26 @@ struct MessagesCommand: Subcommand {
                 lines.append(
                     "If this restore was interrupted, it resumes where it stopped. Use --from-line 1 to restart.")
             }
-            for line in lines + notice.lines + extraLines { Main.standardError(line.visible) }
+            return lines + MoveNotice(plan).lines
+        }
+
+        /// The result of sending back if the messages could not be published once they are read; nil if they could.
+        private func refusal(of plan: MovePlan, _ changes: ShellChanges, at endpoint: RemoteEndpoint) async throws
+            -> MoveTally?
+        {
+            guard let obstacle = try await changes.mover.obstacle(to: plan, at: endpoint) else { return nil }
+            var refusal = MoveTally()
+            refusal.problem = obstacle
+            return refusal
+        }
+
+        /// Prints what the move will do, and asks for confirmation. With `--yes` it does not ask, and prints the
+        /// description only if there are warnings. `heading` is the first line, which names the queue and the broker.
+        private func confirm(_ plan: MovePlan, heading: String, adding extraLines: [String] = []) async throws {
+            let notice = MoveNotice(plan)
+            let order = plan.order
+            if yes, notice.warnings.isEmpty { return }
+            for line in description(of: plan, heading: heading) + extraLines { Main.standardError(line.visible) }
             if yes { return }
             // If messages could be lost, the user must type the queue's name instead of "y".
             let nameToType = notice.risksLoss ? order.from.name : nil
@@ -356,7 +387,7 @@ struct MessagesCommand: Subcommand {
         /// so the messages are normally read before the user gives the final confirmation. But if requeueing them after
         /// a "no" could drop them, all checks and confirmations happen before anything is read.
         private func sendBack(
-            _ order: MoveOrder, _ changes: ShellChanges, by mover: MessageMover, at endpoint: RemoteEndpoint,
+            _ order: MoveOrder, _ changes: ShellChanges, at endpoint: RemoteEndpoint,
             heading: String
         )
             async throws -> MoveTally
@@ -368,15 +399,12 @@ struct MessagesCommand: Subcommand {
             let requeueMayDropMessages = readingPlan.isHarmedByReturn
             if requeueMayDropMessages {
                 // Limit the move to the messages that are ready now, so that the confirmation covers all of them.
-                order.count = min(order.count, try await mover.countReady(in: order.from, at: endpoint))
+                order.count = min(order.count, try await changes.mover.countReady(in: order.from, at: endpoint))
                 guard order.count > 0 else { return MoveTally() }
                 let plan = try await MovePlan.read(order, at: endpoint)
-                if let obstacle = try await mover.obstacle(to: plan, at: endpoint) {
-                    var refusal = MoveTally()
-                    refusal.problem = obstacle
-                    return refusal
-                }
+                if let refusal = try await refusal(of: plan, changes, at: endpoint) { return refusal }
                 try await confirm(plan, withWarningsOf: readingPlan, heading: heading)
+                if !yes { try await changes.reconfirm((.move(order), BlastRadius(plan))) }
                 // The user has confirmed without reviewing where each message goes, and is not asked again.
                 order.isReviewed = false
                 printedWarnings = MoveNotice(plan).warnings
@@ -384,9 +412,10 @@ struct MessagesCommand: Subcommand {
                 // Confirm only the reading now. The move gets its own question once the origins are known.
                 try await confirm(readingPlan, heading: heading)
             }
-            return try await runUntilSignal { [order, printedWarnings] in
-                try await readAndSendBack(
-                    order, changes, after: printedWarnings, by: mover, at: endpoint, heading: heading)
+            return try await runUntilSignal(readingPlan, changes) { [order, printedWarnings] in
+                try await ActionLog.standard.logging("read", "queue", order.from, at: [endpoint.address]) {
+                    try await readAndSendBack(order, changes, after: printedWarnings, at: endpoint, heading: heading)
+                }
             }
         }
 
@@ -405,13 +434,13 @@ struct MessagesCommand: Subcommand {
         /// `order.isReviewed` is set, the user is shown the origins and asked first. Otherwise the user has already
         /// confirmed, and only warnings that are not among `printedWarnings` are printed.
         private func readAndSendBack(
-            _ order: MoveOrder, _ changes: ShellChanges, after printedWarnings: [String], by mover: MessageMover,
+            _ order: MoveOrder, _ changes: ShellChanges, after printedWarnings: [String],
             at endpoint: RemoteEndpoint,
             heading: String
         ) async throws -> MoveTally {
             let countToRead = order.look.count
             let reading = ReadOrder.queue(order.from, count: countToRead, safetyCopies: order.safetyCopies)
-            let source = try await mover.begin(reading, at: endpoint)
+            let source = try await changes.mover.begin(reading, at: endpoint)
             let result = await Result {
                 let heldMessages = try await readAllMessages(from: source)
                 let listedOrder = order.listing(heldMessages, waiting: source.hold?.waiting ?? 0)
@@ -428,7 +457,8 @@ struct MessagesCommand: Subcommand {
                         Main.standardError(warning.visible)
                     }
                 }
-                return try await carryOut(listedOrder, changes) { report throws(EndpointError) in
+                return try await carryOut(plan, changes, isCurrent: yes || !listedOrder.isReviewed) {
+                    report throws(EndpointError) in
                     try await holder.move(listedOrder, at: endpoint, report: report)
                 }
             }
@@ -455,25 +485,30 @@ struct MessagesCommand: Subcommand {
             return heldMessages
         }
 
-        /// Runs work that holds messages. A signal cancels it, so that they are requeued cleanly.
-        private func runUntilSignal(_ work: @escaping @Sendable () async throws -> MoveTally) async throws -> MoveTally
-        {
+        private func runUntilSignal(
+            _ plan: MovePlan, _ changes: ShellChanges, _ work: @escaping @Sendable () async throws -> MoveTally
+        ) async throws -> MoveTally {
             let risk = "up to \(MoveOrder.window.grouped) messages may be duplicated"
-            return try await StopSignals.run(cleaningUpWithin: StopSignals.cleanupTime, else: risk, work)
+            return try await changes.runUntilSignal(risk: risk, risksUnsavedMessages: plan.limitsUnsavedMessages, work)
         }
 
         /// Has the executor carry out an order by means of `move`, which may reach another broker or held messages.
         private func carryOut(
-            _ order: MoveOrder, _ changes: ShellChanges,
+            _ plan: MovePlan, _ changes: ShellChanges, to destination: MessageMover.Destination? = nil, isCurrent: Bool,
             _ move:
                 @escaping @Sendable (_ report: @escaping @Sendable (MoveTally) -> Void) async throws(EndpointError) ->
                 MoveTally
         ) async throws -> MoveTally {
-            var change = ChangeOrder.move(order)
+            let order = plan.order
+            var change = ChangeOrder.move(order, to: destination?.place)
             change.perform = { clients throws(EndpointError) in
                 .moved(try await move { clients.reportProgress(order, $0) }, by: order)
             }
-            guard case .moved(let tally, _) = try await changes.carryOut(change).get() else {
+            guard
+                case .moved(let tally, _) = try await changes.carryOut(
+                    (change, BlastRadius(plan)), isCurrent: isCurrent
+                ).get()
+            else {
                 preconditionFailure("the work above has no other result")
             }
             // Print the result now if a signal cancelled the move, because the caller will not get to print it.

@@ -2,8 +2,10 @@ import ArgumentParser
 import Foundation
 import WarrenAMQPClient
 import WarrenBasics
+import WarrenChanges
 import WarrenLoad
 import WarrenManagementClient
+import WarrenManagementModel
 import WarrenMessages
 import WarrenProxy
 
@@ -86,6 +88,8 @@ struct PerfCommand: AsyncParsableCommand, LoggingCommand {
     @Option(help: "text or json.")
     var format = Format.text
 
+    @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
+
     @OptionGroup var logging: LogOptions
 
     /// How long the queues may take to be deleted after ctrl-c.
@@ -117,13 +121,17 @@ struct PerfCommand: AsyncParsableCommand, LoggingCommand {
 
     func run() async throws {
         let brokers = try Failure.reading("--uri") { try AMQPURI.read(uris, allowsInsecure: true) }
+        try brokers.checkAllowed(unlock: unlock)
         for warning in brokers.compactMap(\.verificationWarning) { Main.warn(warning) }
         if Build.isQuick {
             Main.warn("this is the quick build, which is only partly optimised. For benchmarks, build with ./release")
         }
         let risk = "queues warren.perf.* may be left behind"
         let reports = try await StopSignals.run(cleaningUpWithin: Self.deletionPatience, else: risk) {
-            try await measure(brokers)
+            let queues = ObjectID(vhost: brokers[0].virtualHost, name: "warren.perf.*")
+            return try await ActionLog.standard.logging("run", "load test", queues, at: brokers.map(\.description)) {
+                try await measure(brokers)
+            }
         }
         try show(reports)
         for report in reports where report.refused > 0 {

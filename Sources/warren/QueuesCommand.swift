@@ -202,25 +202,26 @@ struct QueuesCommand: Subcommand {
                 }
                 if dryRun || yes { shownPlans.forEach(changes.show) } else { try await confirm(shownPlans, changes) }
                 if dryRun { return Main.warn("this was a dry run, so nothing was changed") }
-                try await changes.carryOut(plans, risk: "a copy may have messages that are still in their queue")
+                try await changes.carryOut(
+                    plans, areCurrent: yes || shownPlans.isEmpty,
+                    risk: "a copy may have messages that are still in their queue")
             }
         }
 
         /// Prints the plans and asks. A queue whose name must be typed gets its own question, and the others share a
         /// final one.
         private func confirm(_ plans: [ShellChanges.Plan], _ changes: ShellChanges) async throws {
-            let refusal = "nothing was changed"
+
             var needsFinalQuestion = false
             for plan in plans {
                 changes.show(plan)
-                let mayLoseMany = plan.radius.losesManyMessages ?? true
-                if plan.radius.needsTypedName || mayLoseMany {
-                    try await Confirmation.ask(typing: plan.order.target.name, orFailWith: refusal)
+                if plan.radius.needsTyping {
+                    try await changes.ask(about: plan)
                 } else {
                     needsFinalQuestion = true
                 }
             }
-            if needsFinalQuestion { try await Confirmation.ask(orFailWith: refusal) }
+            if needsFinalQuestion { try await Confirmation.ask(orFailWith: "nothing was changed") }
         }
     }
 }

@@ -57,7 +57,12 @@ struct RecordCommand: AsyncParsableCommand, LoggingCommand {
                 try await StopSignals.run(
                     cleaningUpWithin: StopSignals.cleanupTime, else: "the probe's queues stay for 5 minutes"
                 ) {
-                    try await record(target, with: writer)
+                    let queue = QueueID(vhost: target.vhost ?? "/", name: ConfirmProbe.name())
+                    try await ActionLog.standard.logging(
+                        "start", "probe", queue, at: probe ? [target.endpoints[0].address] : []
+                    ) {
+                        try await record(target, with: writer, probeQueue: queue)
+                    }
                 }
             } catch is Interrupted {
                 // A signal is the usual end of a recording.
@@ -72,11 +77,8 @@ struct RecordCommand: AsyncParsableCommand, LoggingCommand {
 
     /// Records the broker until the task is cancelled or the file reaches its limit, and prints each event. With
     /// `--probe`, it also measures confirms.
-    private func record(_ target: RemoteTarget, with writer: RecordingWriter) async throws {
-        let probeQueue = QueueID(vhost: target.vhost ?? "/", name: ConfirmProbe.name())
-        if probe {
-            try logStart(ofProbe: probeQueue, at: target)
-        }
+    private func record(_ target: RemoteTarget, with writer: RecordingWriter, probeQueue: QueueID) async throws {
+
         var diagnosis = DiagnosisOptions()
         diagnosis.patience = target.context?.patience ?? diagnosis.patience
         diagnosis.maxWaits = target.context?.maxWaits ?? []
@@ -91,12 +93,6 @@ struct RecordCommand: AsyncParsableCommand, LoggingCommand {
         }
     }
 
-    private func logStart(ofProbe queue: QueueID, at target: RemoteTarget) throws {
-        try ActionLog.standard(environment: ProcessInfo.processInfo.environment).append(
-            ActionRecord(
-                action: "start", kind: "probe", target: queue, settings: [:], endpoint: target.endpoints[0].address,
-                time: Date()))
-    }
 }
 
 extension RecordingWriter {

@@ -1,14 +1,55 @@
 import Foundation
+import WarrenAMQPClient
 import WarrenBasics
 import WarrenChanges
+import WarrenConfig
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
+import WarrenProxy
 import WarrenRemote
 
 extension ActionLog {
     static var standard: ActionLog { .standard(environment: ProcessInfo.processInfo.environment) }
+
+    /// Logs work that changes a broker but is no order, such as a drill. It does not begin unless its start is logged.
+    func logging<Value>(
+        _ action: String, _ kind: String, _ target: ObjectID, at addresses: [String], _ work: () async throws -> Value
+    ) async throws -> Value {
+        let records = addresses.map {
+            ActionRecord(action: action, kind: kind, target: target, settings: [:], endpoint: $0, time: Date())
+        }
+        do { for record in records { try append(record) } } catch { throw error.failure }
+        let result = await Result { try await work() }
+        for var record in records {
+            record.end(after: result, at: Date())
+            do { try append(record) } catch { Main.warn("the result was not logged: \(error)") }
+        }
+        return try result.get()
+    }
+}
+
+extension ActionRecord {
+    /// A signal ends such work in good order, so it counts as done.
+    fileprivate mutating func end(after result: Result<some Any, any Error>, at time: Date) {
+        end(with: .success(.accepted), at: time)
+        guard case .failure(let failure) = result, !(failure is Interrupted), !(failure is CancellationError) else {
+            return
+        }
+        outcome = .failed
+        error = "\(failure)"
+    }
+}
+
+extension [AMQPURI] {
+    /// Throws unless a command may change these brokers. `unlock` has the values of `--unlock`.
+    func checkAllowed(unlock: [String]) throws(Failure) {
+        for uri in self {
+            let lock = Lock(name: uri.host, isLoopback: HostName(uri.host).isLoopback)
+            if let reason = lock.refusal(unlock: unlock) { throw Failure(reason, .notPermitted) }
+        }
+    }
 }
 
 /// Calls the executor for a command: prints its plans and results, and turns its failures into exit codes.
@@ -21,6 +62,8 @@ struct ShellChanges: Sendable {
         let reportProgress: @Sendable (MoveOrder, MoveTally) -> Void
     }
 
+    /// The one mover of the command, whose progress decides how long a signal waits.
+    let mover: MessageMover
     private let executor: Executor
     private let progress = MoveProgress()
     private let isDryRun: Bool
@@ -30,7 +73,8 @@ struct ShellChanges: Sendable {
     init(at endpoint: RemoteEndpoint, of target: RemoteTarget, unlock: [String], isDryRun: Bool = false) throws(Failure)
     {
         if !isDryRun { try target.checkAllowed(unlock: unlock) }
-        let clients = Clients(endpoint: endpoint, mover: target.mover) { [progress] move, tally in
+        mover = target.mover
+        let clients = Clients(endpoint: endpoint, mover: mover) { [progress] move, tally in
             progress.show(tally, of: move.conversionLeg == nil ? nil : move.from.name)
         }
         executor = Executor(
@@ -81,30 +125,66 @@ struct ShellChanges: Sendable {
         if isDryRun { Main.standardOutput(text) } else { Main.standardError(text) }
     }
 
-    /// Carries out one order, and leaves its result to the caller.
-    func carryOut(_ order: ChangeOrder) async -> Result<OrderResult, EndpointError> {
+    /// Asks for confirmation of a plan that was shown.
+    func ask(about plan: Plan) async throws(Failure) {
+        try await Confirmation.ask(
+            typing: plan.radius.needsTyping ? plan.order.target.name : nil, orFailWith: "nothing was changed")
+    }
+
+    /// Carries out one plan, and leaves its result to the caller. If the broker has changed since the user confirmed it,
+    /// the user is asked again. `isCurrent` says that no question came between reading the plan and this call.
+    /// - Throws: If the user then declines.
+    func carryOut(_ plan: Plan, isCurrent: Bool) async throws(Failure) -> Result<OrderResult, EndpointError> {
         // SIGXFSZ would kill the process when a file exceeds the size limit. If it is ignored, the write fails instead,
         // as on a full disk.
         signal(SIGXFSZ, SIG_IGN)
         progress.begin()
-        let outcome = await executor.carryOut(order)
+        let outcome = await executor.carryOut(plan.order.confirmed(after: plan.radius, isCurrent: isCurrent))
         progress.end()
         if let failure = outcome.logFailure { Main.warn("the result was not logged: \(failure)") }
-        return outcome.result
+        guard let surprise = outcome.surprise else { return outcome.result }
+        return try await carryOut(try await askAgain(surprise, after: plan), isCurrent: false)
+    }
+
+    /// Asks again until the broker fits the confirmed plan, and changes nothing.
+    func reconfirm(_ plan: Plan) async throws {
+        guard let surprise = try await executor.check(plan.order.confirmed(after: plan.radius)) else { return }
+        try await reconfirm(try await askAgain(surprise, after: plan))
+    }
+
+    private func askAgain(_ surprise: Surprise, after plan: Plan) async throws(Failure) -> Plan {
+        guard var radius = surprise.radius else { throw Failure(surprise.error.message, .no) }
+        radius.statisticsInterval = plan.radius.statisticsInterval
+        Main.standardError(surprise.notice.visible)
+        show((surprise.order, radius))
+        try await ask(about: (surprise.order, radius))
+        return (surprise.order, radius)
+    }
+
+    /// Runs work that holds messages. A signal cancels it, and then waits for as long as messages keep arriving. `risk` says
+    /// what may happen if the work cannot stop in time.
+    func runUntilSignal<Value: Sendable>(
+        risk: String, risksUnsavedMessages: Bool, _ work: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
+        let fullRisk = risksUnsavedMessages ? "up to \(MoveOrder.maxUnsaved) messages may be lost, and \(risk)" : risk
+        return try await StopSignals.run(
+            cleaningUpWithin: StopSignals.cleanupTime, else: fullRisk, lastProgress: { mover.lastProgress }, work)
     }
 
     /// Carries out confirmed plans one after another, and prints each result. It stops at a failure or a signal, and
     /// then names what is left. `risk` says what may happen if an order cannot stop in time.
-    func carryOut(_ plans: [Plan], risk: String) async throws {
-        try await StopSignals.run(cleaningUpWithin: StopSignals.cleanupTime, else: risk) {
+    func carryOut(_ plans: [Plan], areCurrent: Bool, risk: String) async throws {
+        try await runUntilSignal(
+            risk: risk, risksUnsavedMessages: plans.contains(where: \.radius.effects.risksUnsavedMessages)
+        ) {
             var remaining = plans[...]
             defer {
                 if !remaining.isEmpty {
                     Main.warn("not begun: " + remaining.map(\.order.title).joined(separator: ", "))
                 }
             }
-            while !Task.isCancelled, let (order, radius) = remaining.popFirst() {
-                try report(await carryOut(order.confirmed(after: radius)), of: order)
+            while !Task.isCancelled, let plan = remaining.popFirst() {
+                try report(try await carryOut(plan, isCurrent: areCurrent), of: plan.order)
             }
         }
     }
@@ -144,4 +224,9 @@ extension EndpointError {
 extension MoveTally {
     /// The exit code of a move that is incomplete.
     var failureStatus: ExitStatus { hasDiskFailed ? .ioError : .no }
+}
+
+extension BlastRadius {
+    /// Whether the user must type the queue's name instead of "y".
+    var needsTyping: Bool { needsTypedName || losesManyMessages != false }
 }

@@ -42,12 +42,14 @@ final class StopSignals: @unchecked Sendable {
     }
 
     /// Runs work that cleans up when it is cancelled. The first signal cancels it. A further ctrl-c, or a cleanup that
-    /// takes longer than `patience`, ends the program immediately and prints `risk`, which says what may be left
+    /// makes no progress for `patience`, ends the program immediately and prints `risk`, which says what may be left
     /// behind.
     ///
     /// - Throws: ``Interrupted`` once the work has ended after a signal, and otherwise the error of the work.
     static func run<Value: Sendable>(
-        cleaningUpWithin patience: Duration, else risk: String, _ work: @escaping @Sendable () async throws -> Value
+        cleaningUpWithin patience: Duration, else risk: String,
+        lastProgress: @escaping @Sendable () -> ContinuousClock.Instant? = { nil },
+        _ work: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
         // SIGHUP arrives when the terminal is closed.
         let signals = StopSignals([SIGTERM, SIGINT, SIGHUP])
@@ -55,7 +57,7 @@ final class StopSignals: @unchecked Sendable {
         let signalWatcher = Task {
             guard let number = await signals.wait() else { return nil as Int32? }
             work.cancel()
-            signals.limitCleanup(to: patience, afterSignal: number, risk: risk)
+            signals.limitCleanup(to: patience, afterSignal: number, risk: risk, lastProgress: lastProgress)
             return number
         }
         let result = await work.result
@@ -65,7 +67,10 @@ final class StopSignals: @unchecked Sendable {
     }
 
     /// Ends the program, and prints `risk`, after a further ctrl-c or once the cleanup has taken too long.
-    private func limitCleanup(to patience: Duration, afterSignal number: Int32, risk: String) {
+    private func limitCleanup(
+        to patience: Duration, afterSignal number: Int32, risk: String,
+        lastProgress: @escaping @Sendable () -> ContinuousClock.Instant?
+    ) {
         @Sendable func giveUp() {
             Main.standardError("warren: the cleanup was cut short: \(risk)")
             // By the convention of shells, this status means that the signal has ended the program.
@@ -81,6 +86,9 @@ final class StopSignals: @unchecked Sendable {
             try await Task.sleep(for: .seconds(1))
             Main.standardError("warren: cleaning up; if you press ctrl-c again, \(risk)")
             try await Task.sleep(for: patience)
+            while let progress = lastProgress(), .now < progress + patience {
+                try await Task.sleep(until: progress + patience)
+            }
             giveUp()
         }
     }

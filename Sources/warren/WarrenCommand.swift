@@ -11,7 +11,7 @@ struct WarrenCommand: AsyncParsableCommand {
             warren localhost                    the RabbitMQ on this machine
             warren mq.example:15671 --user ops  another machine, over HTTPS
             warren --context production         a broker that you have saved
-            warren                              an empty embedded broker
+            warren [--data DIR]                 an embedded broker; DIR keeps its data
             """,
         version: Build.version,
         subcommands: [

@@ -41,6 +41,9 @@ package final class ClientChannel: @unchecked Sendable {
     /// message's header still has the full size.
     package var keptBodyBytes = Int.max { willSet { eventLoop.assertInEventLoop() } }
 
+    /// How many bytes of message bodies have arrived. It shows progress in the middle of a large message.
+    package private(set) var receivedBodyBytes = 0
+
     /// A delivered message; its bytes are valid during the callback.
     package struct Delivery {
         package let tag: UInt64
@@ -309,6 +312,7 @@ package final class ClientChannel: @unchecked Sendable {
     @inline(__always)
     private func receiveBody(_ payload: UnsafeRawBufferPointer) {
         guard let bodySize = content?.bodySize, let received = content?.received else { return }
+        receivedBodyBytes &+= payload.count
         if received == 0 {
             // A body that fits into one frame is delivered without copying.
             if UInt64(payload.count) == bodySize { return deliver(payload) }

@@ -29,6 +29,11 @@ package struct Lock: Hashable, Sendable {
     /// Whether the lock is closed at the time `now`, so that changes are refused.
     package func isClosed(at now: Duration) -> Bool { closes && openFor(at: now) == nil }
 
+    /// Why a command must not change the broker; nil if it may. `unlock` lists the names given with `--unlock`.
+    package func refusal(unlock: [String]) -> String? {
+        closes && !unlock.contains(name) ? "\(name) is locked; add --unlock \(name)" : nil
+    }
+
     /// The time left until the lock closes again; `nil` if it is closed already or never closes.
     package func openFor(at now: Duration) -> Duration? {
         guard closes, let openUntil, openUntil > now else { return nil }

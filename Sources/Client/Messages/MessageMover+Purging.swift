@@ -2,7 +2,7 @@ internal import Synchronization
 internal import WarrenAMQP
 internal import WarrenAMQPClient
 package import WarrenManagementModel
-import WarrenMessagesModel
+package import WarrenMessagesModel
 
 extension MessageMover: QueuePurging {
     /// How long a purge waits for a proven connection. The true count is not worth a longer delay.
@@ -15,15 +15,9 @@ extension MessageMover: QueuePurging {
 
     /// Leaves the broker in this process to its endpoint, which returns the count itself.
     package func purge(_ queue: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> Int? {
-        guard origin != .thisProcess, queue.name.amqpProblem == nil else { return nil }
-        if let timedOutAt = purgeTimedOutAt.withLock({ $0 }), .now - timedOutAt < Self.pauseAfterTimeout { return nil }
-        let connecting = Task { await provenChannel(in: queue.vhost, at: endpoint) }
-        let start = ContinuousClock.now
-        guard let (connection, channel) = await connecting.value(within: Self.connectionPatience) ?? nil else {
-            if .now - start > Self.noticeableDelay { purgeTimedOutAt.withLock { $0 = .now } }
-            Task { await connecting.value?.connection.close() }
-            return nil
-        }
+        guard queue.name.amqpProblem == nil,
+            let (connection, channel) = await promptChannel(in: queue.vhost, at: endpoint)
+        else { return nil }
         let purging = Task {
             let result = await Self.purge(queue.name, on: channel)
             await connection.close()
@@ -34,6 +28,50 @@ extension MessageMover: QueuePurging {
             throw Task.isCancelled ? .cancelled : .timedOut("AMQP", after: Self.purgePatience)
         }
         return try result.get()
+    }
+
+    package func lengths(of queues: [QueueID], at endpoint: any Inspecting) async -> [QueueID: QueueLength] {
+        var lengths: [QueueID: QueueLength] = [:]
+        for (vhost, ids) in Dictionary(grouping: queues.filter { $0.name.amqpProblem == nil }, by: \.vhost.exact) {
+            guard let (connection, channel) = await promptChannel(in: vhost.wrappedValue, at: endpoint) else {
+                continue
+            }
+            let counting = Task { await Self.lengths(of: ids, on: channel, of: connection) }
+            lengths.merge(await counting.value(within: Self.purgePatience) ?? [:]) { $1 }
+            await connection.close()
+        }
+        return lengths
+    }
+
+    private static func lengths(of queues: [QueueID], on firstChannel: ClientChannel, of connection: ClientConnection)
+        async -> [QueueID: QueueLength]
+    {
+        var lengths: [QueueID: QueueLength] = [:]
+        var channel = firstChannel
+        for id in queues {
+            lengths[id] = try? await channel.count(id.name)
+            guard lengths[id] == nil else { continue }
+            // A refusal has closed the channel.
+            guard let nextChannel = try? await connection.openChannel() else { break }
+            channel = nextChannel
+        }
+        return lengths
+    }
+
+    /// A channel on a proven connection; nil if there is none within ``connectionPatience``, and for the broker in this
+    /// process.
+    private func promptChannel(in vhost: String, at endpoint: any Inspecting) async -> (
+        connection: ClientConnection, channel: ClientChannel
+    )? {
+        guard origin != .thisProcess else { return nil }
+        if let timedOutAt = purgeTimedOutAt.withLock({ $0 }), .now - timedOutAt < Self.pauseAfterTimeout { return nil }
+
+        let connecting = Task { await provenChannel(in: vhost, at: endpoint) }
+        let start = ContinuousClock.now
+        if let opened = await connecting.value(within: Self.connectionPatience) ?? nil { return opened }
+        if .now - start > Self.noticeableDelay { purgeTimedOutAt.withLock { $0 = .now } }
+        Task { await connecting.value?.connection.close() }
+        return nil
     }
 
     /// Asks the management API for the listeners, unless the user has given an address.

@@ -35,6 +35,8 @@ package final class MessageMover: MessageMoving {
     let provenForStreams = Mutex<Set<[String]>>([])
     /// When a purge last waited in vain for a proven connection.
     let purgeTimedOutAt = Mutex<ContinuousClock.Instant?>(nil)
+    let progressClock = ProgressClock()
+    package var lastProgress: ContinuousClock.Instant? { progressClock.latest }
     private let fallback: (any MessageMoving)?
 
     /// Creates a mover that uses the first of the `addresses` that answers, or `fallback` if none does. A vhost in an
@@ -76,6 +78,8 @@ package final class MessageMover: MessageMoving {
         fileprivate let mover: MessageMover
         fileprivate let endpoint: any Inspecting
         fileprivate let vhost: String
+
+        package var place: OtherVhost { (endpoint, vhost) }
 
         /// `mover` and `endpoint` are those of the broker that receives the messages.
         package init(_ mover: MessageMover, at endpoint: any Inspecting, vhost: String) {
@@ -124,7 +128,7 @@ package final class MessageMover: MessageMoving {
     package func plan(
         _ order: MoveOrder, at endpoint: any Inspecting, to other: Destination?
     ) async throws(EndpointError) -> MovePlan {
-        try await MovePlan.read(order, at: endpoint, to: other.map { ($0.endpoint, $0.vhost) })
+        try await MovePlan.read(order, at: endpoint, to: other?.place)
     }
 
     /// Opens the connections that a plan needs, carries out the move, and closes the connections again.
@@ -148,7 +152,8 @@ package final class MessageMover: MessageMoving {
             if order.source == .queue { consuming = try await Self.connect(to: ownBroker, on: loop) }
             if order.publishes { publishing = try await Self.connect(to: otherBroker ?? ownBroker, on: loop) }
             let run = try await MoveRun.prepare(
-                plan, consuming: consuming, hold: hold, publishing: publishing, on: loop, report: report)
+                plan, consuming: consuming, hold: hold, publishing: publishing, on: loop, clock: progressClock,
+                report: report)
             result = .success(await run.run())
         } catch {
             result = .failure(

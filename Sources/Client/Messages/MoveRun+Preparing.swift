@@ -22,7 +22,7 @@ extension MoveRun {
     ///   cannot be measured.
     static func prepare(
         _ plan: MovePlan, consuming: End?, hold: QueueHold?, publishing: End?, on loop: any EventLoop,
-        report: @escaping @Sendable (MoveTally) -> Void
+        clock: ProgressClock, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws -> MoveRun {
         var order = plan.order
         var target: any MoveTarget = NoTarget(on: loop)
@@ -50,16 +50,20 @@ extension MoveRun {
         }
         let safety = try SafetyCopy(plan)
         let source: any MoveSource
-        if let channel, let countsAtStart {
+        if let channel, let countsAtStart, plan.limitsUnsavedMessages || order.rate != nil {
+            source = RoundSource(order, plan, on: channel, safety: safety, start: countsAtStart)
+        } else if let channel, let countsAtStart {
             let mayBeAutoDelete = plan.source?.isAutoDelete != false
-            source = QueueSource(order, on: channel, isAutoDelete: mayBeAutoDelete, start: countsAtStart)
+            source = QueueSource(
+                order, on: channel, isAutoDelete: mayBeAutoDelete, safety: safety, start: countsAtStart)
         } else if case .file(let file) = order.source {
             source = try FileSource(file, order, target: publishing?.endpoint.address ?? "", on: loop)
         } else {
             source = ListedSource(order.listed, heldBy: hold, on: loop)
         }
         return MoveRun(
-            order, plan, from: source, to: target, publishing: publishingState, safety: safety, on: loop, report: report
+            order, plan, from: source, to: target, publishing: publishingState, safety: safety, on: loop, clock: clock,
+            report: report
         )
     }
 

@@ -18,6 +18,8 @@ final class MoveRun: @unchecked Sendable {
     private static let stopPatience: TimeAmount = .seconds(5)
     /// How long to wait for the consumers of a full target queue to make room.
     private static let roomPatience: TimeAmount = .seconds(10)
+    /// Messages that are due within this time are published together.
+    private static let paceStep: TimeAmount = .milliseconds(10)
     private static let reportInterval: TimeAmount = .milliseconds(200)
 
     /// While a permission check is running, up to this many bytes of messages are read ahead, so that the next check
@@ -35,6 +37,7 @@ final class MoveRun: @unchecked Sendable {
         var room: TargetRoom
         let meter: QueueMeter
         let probe: PermissionProbe
+        var watch = TargetWatch()
         /// Why fewer messages are moved than the user asked for; nil if the count was not reduced.
         var reasonForReducedCount: String?
     }
@@ -64,6 +67,18 @@ final class MoveRun: @unchecked Sendable {
     private var publishing: Publishing?
 
     private var ledger: MoveLedger
+    /// Nil unless the order has a rate.
+    private var pace: Pace?
+    private var isPaceTimerSet = false
+    /// Whether a stop first passes on the messages that were requested, because a requeue could drop them.
+    private let finishesRequested: Bool
+    /// The target whose policies have become stricter during the move.
+    private var stricterTarget: MovePlan.StricterTarget?
+    /// When the first delivery was held until the end of the move.
+    private var heldSince: NIODeadline?
+    private let clock: ProgressClock
+    /// The latest activity and the source's bytes at the last tick.
+    private var lastSeen: (activityAt: NIODeadline, bytes: Int)?
     /// When a message last arrived, or was confirmed or refused.
     private var lastActivityAt = NIODeadline.now()
     /// Why the first postponed delivery does not fit into the target; nil if no delivery is waiting for room.
@@ -103,7 +118,7 @@ final class MoveRun: @unchecked Sendable {
 
     init(
         _ order: MoveOrder, _ plan: MovePlan, from source: any MoveSource, to target: any MoveTarget,
-        publishing: Publishing?, safety: SafetyCopy, on loop: any EventLoop,
+        publishing: Publishing?, safety: SafetyCopy, on loop: any EventLoop, clock: ProgressClock,
         report: @escaping @Sendable (MoveTally) -> Void
     ) {
         self.order = order
@@ -113,6 +128,9 @@ final class MoveRun: @unchecked Sendable {
         self.loop = loop
         self.report = report
         self.safety = safety
+        self.clock = clock
+        pace = order.rate.map(Pace.init)
+        finishesRequested = order.source == .queue && plan.limitsUnsavedMessages
         router = MoveRouter(plan)
         notableTexts = plan.readsAllProperties ? nil : plan.notableTexts.map { Array($0.utf8) }
         ledger = MoveLedger(keeps: order.keeps, allowance: source.allowance)
@@ -125,7 +143,7 @@ final class MoveRun: @unchecked Sendable {
         } onCancel: {
             executeOnLoop { [self] in
                 isStopped = true
-                resumeWaiterIfDone()
+                advance()
             }
         }
     }
@@ -142,6 +160,7 @@ final class MoveRun: @unchecked Sendable {
         }
         var (tally, meter) = await onLoop { [self] in (finishAndTally(), publishing?.meter) }
         await target.finish()
+        if let meter { await accountForTargetChange(in: &tally, meter) }
         // Warn of queues that were newly bound during the move, because they may have received copies of the messages.
         if let meter, tally.moved > 0 {
             let (plan, exchanges) = await onLoop { [self] in (router.plan, usedOriginalExchanges) }
@@ -190,19 +209,20 @@ final class MoveRun: @unchecked Sendable {
     /// for that or any other reason.
     private func hasRequiredPermission() async -> Bool {
         await onLoop { [self] in
-            if let required = router.plan.requiredPermission { checkPermissions(startingWith: required) }
+            let alternatives = router.plan.alternativePermissions
+            if !alternatives.isEmpty { checkPermissions(startingWith: Set(alternatives)) }
         }
         await wait { [self] in !isCheckingPermissions || hasEnded }
         return await onLoop { [self] in !hasEnded }
     }
 
-    /// Asks the broker in the background about one permission, and about the unchecked permissions that the postponed
+    /// Asks the broker in the background about some permissions, and about the unchecked permissions that the postponed
     /// deliveries need. No delivery is passed on until the answer has arrived.
-    private func checkPermissions(startingWith firstPermission: WritePermission) {
+    private func checkPermissions(startingWith firstPermissions: Set<WritePermission>) {
         guard let probe = publishing?.probe else { return }
         let isCacheFull = checkedPermissions.count > Self.maxCheckedPermissions
         if isCacheFull { checkedPermissions.removeAll() }
-        var permissions: Set = [firstPermission]
+        var permissions = firstPermissions
         for case .goes(let placement) in postponed.map({ router.decide($0.message) }) {
             if let permission = placement.permission, !checkedPermissions.contains(permission) {
                 permissions.insert(permission)
@@ -227,7 +247,9 @@ final class MoveRun: @unchecked Sendable {
         router.avoid(missing)
         isCheckingPermissions = false
         lastActivityAt = .now()
-        if let required = router.plan.requiredPermission, missing.contains(required) { end(because: required.refusal) }
+        if !hasBegun, let first = router.plan.alternativePermissions.first, missing.isSuperset(of: wanted) {
+            end(because: first.refusal)
+        }
         advance()
     }
 
@@ -238,12 +260,76 @@ final class MoveRun: @unchecked Sendable {
         return postponed.count < MoveOrder.window && bytesReadSinceCheckBegan < Self.maxReadAheadBytes
     }
 
+    // MARK: The target's policies
+
+    /// Reads the policies of the target again in the background, if that is due. Stricter ones end the move.
+    private func watchTarget() {
+        guard wantsMore, let endpoint = publishing?.meter.endpoint,
+            publishing?.watch.beginReadingIfDue(unanswered: ledger.unanswered, at: .now()) == true
+        else { return }
+        Task { [self, plan = router.plan, origins = Array(destinations.keys)] in
+            do throws(EndpointError) {
+                let stricter = try await plan.stricterTarget(origins: origins, at: endpoint)
+                executeOnLoop { [self] in
+                    if stricter == nil { publishing?.watch.recordSuccess() }
+                    stricterTarget = stricter
+                    advance()
+                }
+            } catch {
+                executeOnLoop { [self] in
+                    if publishing?.watch.recordFailure() == true { end(because: Self.unreadPolicies(error)) }
+                }
+            }
+        }
+    }
+
+    private static func unreadPolicies(_ error: EndpointError) -> String {
+        "the target's policies could not be read again, so a new limit would go unnoticed: \(error.message)"
+    }
+
+    /// Reads the policies once more for the last messages, and says what a stricter target may have dropped.
+    private func accountForTargetChange(in tally: inout MoveTally, _ meter: QueueMeter) async {
+        let (plan, origins, uncovered, found, hasFailed) = await onLoop { [self] in
+            (router.plan, Array(destinations.keys), publishing?.watch.uncovered ?? 0, stricterTarget, failure != nil)
+        }
+        var stricter = found
+        if stricter == nil, uncovered > 0, !hasFailed {
+            // Use a new task, so that this check also runs after the move was cancelled.
+            let reading = Task { () -> Result<MovePlan.StricterTarget?, EndpointError> in
+                do throws(EndpointError) {
+                    return .success(try await plan.stricterTarget(origins: origins, at: meter.endpoint))
+                } catch { return .failure(error) }
+            }
+            do { stricter = try await reading.value.get() } catch {
+                tally.problem = tally.problem ?? Self.unreadPolicies(error)
+            }
+        }
+        guard let stricter else { return }
+
+        // A queue without consumers that is below its limit cannot have reached it.
+        let length = try? await meter.count(stricter.queue)
+        var isKnownSafe = false
+        if let length, let limit = stricter.safeLength { isKnownSafe = !length.hasConsumers && length.ready < limit }
+        let hasMovedAll = tally.moved >= order.count
+        if isKnownSafe, hasMovedAll { return }
+        let consequence =
+            isKnownSafe ? "so it was stopped" : "and up to \(uncovered.grouped) may have been dropped there since"
+        let clause = "\(stricter.queue) got \(stricter.novelty) during the move, \(consequence)"
+        tally.problem = [clause, tally.problem].compactMap { $0 }.joined(separator: "; ")
+    }
+
     // MARK: For the source and the target
+
+    /// Whether everything that was taken has reached the target or is held, and more is wanted.
+    var isReadyForRound: Bool {
+        loop.preconditionInEventLoop()
+        return hasBegun && wantsMore && !isStopped && postponed.isEmpty && ledger.unanswered == 0
+    }
 
     /// Whether the source should give another message now.
     var acceptsMoreMessages: Bool {
         loop.preconditionInEventLoop()
-        return hasBegun && wantsMore && !isWindowFull && shouldKeepReading && target.isWritable
+        return hasBegun && wantsMore && !mustPause && shouldKeepReading && target.isWritable
     }
 
     /// A snapshot of the run's progress, from which a source decides whether to ask for more messages.
@@ -264,7 +350,7 @@ final class MoveRun: @unchecked Sendable {
             // A move that keeps the originals holds every delivery until it ends.
             safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
         }
-        let isBackedUp = isWindowFull || !postponed.isEmpty
+        let isBackedUp = mustPause || !postponed.isEmpty
         let mustWait = isTaking && isBackedUp
         let isHandled = !mustWait && passOnOrHold(delivery, message)
         if !isHandled { postponed.append((KeptDelivery(delivery), message)) }
@@ -324,10 +410,12 @@ final class MoveRun: @unchecked Sendable {
     @Sendable func advance() {
         loop.preconditionInEventLoop()
         guard !isFinished else { return }
-        while !isWindowFull, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
+        while !mustPause, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
             next.withDelivery { if passOnOrHold($0, message) { postponed.removeFirst() } }
         }
         source.supply(self)
+        watchTarget()
+        wakeWhenDue()
         safety.flushIfNeeded { [self] failure in executeOnLoop { [self] in end(after: failure) } }
         // If a measurement has just found the target full, leave the next one to `tick()` instead of repeating it now.
         let isTargetKnownFull = shortage?.reason != nil
@@ -375,6 +463,22 @@ final class MoveRun: @unchecked Sendable {
     /// duplicated if the process were killed, which is why their number is limited.
     private var isWindowFull: Bool { ledger.unsettled >= MoveOrder.window }
 
+    /// Whether the next message must wait: for confirms, for a reading of the target's policies, or for its turn.
+    private var mustPause: Bool {
+        if isWindowFull || stricterTarget != nil || publishing?.watch.mustWait == true { return true }
+        return !isStopped && pace?.isAhead(at: .now()) == true
+    }
+
+    /// With a rate, continues the move when its next message is due.
+    private func wakeWhenDue() {
+        guard wantsMore, !isPaceTimerSet, let due = pace?.nextDue, due > .now() else { return }
+        isPaceTimerSet = true
+        loop.scheduleTask(deadline: max(due, .now() + Self.paceStep)) { [self] in
+            isPaceTimerSet = false
+            advance()
+        }
+    }
+
     /// Decodes as much of a message as the plan needs. If nothing in the properties matters to the plan, only the
     /// exchange and the routing key are read. The body is kept only if a selection has to examine it.
     private func read(_ message: ClientMessage) -> ReadMessage {
@@ -393,6 +497,7 @@ final class MoveRun: @unchecked Sendable {
     /// move had already taken enough messages.
     private func hold(_ delivery: ClientChannel.Delivery, _ message: ReadMessage, because reason: StayReason?) {
         ledger.hold(delivery.tag, reason)
+        heldSince = heldSince ?? .now()
         if order.source == .queue {
             safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: true))
         }
@@ -484,7 +589,7 @@ final class MoveRun: @unchecked Sendable {
         case .goes(let decided): placement = decided
         }
         if let permission = placement.permission, !checkedPermissions.contains(permission) {
-            checkPermissions(startingWith: permission)
+            checkPermissions(startingWith: [permission])
             return nil
         }
         let header = delivery.message.header
@@ -531,6 +636,8 @@ final class MoveRun: @unchecked Sendable {
             ledger.publish(delivery.tag, fingerprint: fingerprint(placement.key, properties.bytes, body) ?? 0)
             target.put(placement, properties: properties.bytes, body: body, for: self)
         }
+        publishing?.watch.recordPublish()
+        pace?.recordMessage(at: .now())
         if let body = order.body { body.withUnsafeBytes(put) } else { put(delivery.body) }
     }
 
@@ -633,7 +740,11 @@ final class MoveRun: @unchecked Sendable {
     /// may take many seconds to wake up and clear `isTaking`.
     private var wantsMore: Bool { isTaking && !hasTakenEnough }
 
-    private var hasEnded: Bool { isStopped || failure != nil || problem != nil }
+    private var hasEnded: Bool {
+        if failure != nil || problem != nil || stricterTarget != nil { return true }
+        let hasRequestedMessages = source.isDelivering || !postponed.isEmpty
+        return isStopped && !(finishesRequested && hasRequestedMessages)
+    }
 
     /// Whether nothing more is to be taken from the source.
     private var hasTakenEnough: Bool {
@@ -656,7 +767,9 @@ final class MoveRun: @unchecked Sendable {
     /// Whether to stop waiting for the target, because a connection has failed or nothing has happened for too long.
     private var shouldGiveUpOnConfirms: Bool {
         if failure != nil { return true }
-        let limit = isStopped ? Self.stopPatience : Self.confirmPatience
+        // Giving up requeues the unconfirmed messages, so it is done early only where that is safe, or there is no hope.
+        let isInHurry = isStopped && (!finishesRequested || target.blockedReason != nil)
+        let limit = isInHurry ? Self.stopPatience : Self.confirmPatience
         guard NIODeadline.now() - lastActivityAt > limit else { return false }
         // While the broker blocks publishers, only a stopped move gives up.
         return isStopped || target.blockedReason == nil
@@ -678,6 +791,13 @@ final class MoveRun: @unchecked Sendable {
         guard !isFinished else { return }
         if !isCheckingPermissions { source.tick(self) }
         measureTarget()
+        watchTarget()
+        noteProgress()
+        if let heldSince, order.source == .queue, NIODeadline.now() - heldSince > TimeAmount(QueueBehaviour.maxHoldTime)
+        {
+            end(because: "it has stopped before the broker's consumer timeout would requeue the messages that stay")
+        }
+
         let awaitsTarget = ledger.unanswered > 0 || isCheckingPermissions
         if wantsMore, awaitsTarget, shouldGiveUpOnConfirms {
             end(because: "nothing was confirmed for \(Self.confirmPatience.nanoseconds / 1_000_000_000) s")
@@ -694,6 +814,13 @@ final class MoveRun: @unchecked Sendable {
         reported = tally
         report(tally)
     }
+
+    private func noteProgress() {
+        let seen = (activityAt: lastActivityAt, bytes: source.receivedBytes)
+        if let lastSeen, lastSeen != seen { clock.touch() }
+        lastSeen = seen
+    }
+
 }
 
 extension UnsafeRawBufferPointer {

@@ -15,6 +15,11 @@ protocol MoveSource: AnyObject, Sendable {
     /// How many messages a queue had ready when the move began; nil for any other source.
     var readyAtStart: Int? { get }
 
+    /// Whether messages were requested that will arrive without another request.
+    var isDelivering: Bool { get }
+    /// The bytes of all bodies that have arrived from a queue, even in part.
+    var receivedBytes: Int { get }
+
     func begin(for run: MoveRun) async throws(ClientError)
     /// Passes messages to ``MoveRun/receive(_:)`` while the run takes more.
     func supply(_ run: MoveRun)
@@ -38,6 +43,8 @@ protocol MoveSource: AnyObject, Sendable {
 extension MoveSource {
     var allowance: Int? { nil }
     var readyAtStart: Int? { nil }
+    var isDelivering: Bool { false }
+    var receivedBytes: Int { 0 }
     func begin(for run: MoveRun) async throws(ClientError) {}
     func setReading(_ isReading: Bool) {}
     func tick(_ run: MoveRun) {}
@@ -59,13 +66,14 @@ final class QueueSource: MoveSource {
     static let maxQuiet: TimeAmount = .seconds(60)
     /// How many `basic.get` requests may await a reply at once.
     private static let maxOpenGets = 32
-    private static let consumerTag = "warren.move"
+    static let consumerTag = "warren.move"
 
     private let order: MoveOrder
     private let channel: ClientChannel
     private let usesGet: Bool
+    private let safety: SafetyCopy
     /// The queue's counts when the move began.
-    private let start: (ready: Int, consumers: Int)
+    private let start: QueueLength
     private let state: NIOLoopBoundBox<State>
 
     private struct State {
@@ -79,7 +87,8 @@ final class QueueSource: MoveSource {
         var activityWhenLastEmpty: NIODeadline?
     }
 
-    init(_ order: MoveOrder, on channel: ClientChannel, isAutoDelete: Bool, start: (ready: Int, consumers: Int)) {
+    init(_ order: MoveOrder, on channel: ClientChannel, isAutoDelete: Bool, safety: SafetyCopy, start: QueueLength) {
+        self.safety = safety
         self.order = order
         self.channel = channel
         self.start = start
@@ -102,6 +111,7 @@ final class QueueSource: MoveSource {
     }
 
     var readyAtStart: Int? { start.ready }
+    var receivedBytes: Int { channel.receivedBodyBytes }
 
     /// Connects the channel's callbacks to the run, and starts the consumer unless `basic.get` is used.
     func begin(for run: MoveRun) async throws(ClientError) {
@@ -110,9 +120,7 @@ final class QueueSource: MoveSource {
                 if usesGet { state.value.gets.open -= 1 }
                 run.receive(delivery)
             }
-            channel.onBatchEnd = run.advance
-            channel.onCancel = { _ in run.end(because: "its queue was deleted") }
-            channel.onEnd = run.fail
+            channel.reportEvents(to: run)
         }
         guard !usesGet else { return }
         try await channel.call(BasicQos(prefetchCount: UInt16(clamping: order.prefetch)))
@@ -187,17 +195,21 @@ final class QueueSource: MoveSource {
         guard silence > Self.longQuiet else { return nil }
         let staying = tally.stayingCount
         let isPrefetchUsedUp = staying >= order.prefetch
-        if isPrefetchUsedUp {
-            return "the first \(staying) cannot be moved, and those behind them were not checked"
-        }
+        if isPrefetchUsedUp { return Self.blockage(by: staying) }
         let hasOtherConsumers = queue.consumerCount > 1
+        guard hasOtherConsumers || silence > Self.maxQuiet else { return nil }
+        return Self.stall(ready: Int(queue.messageCount), hasOtherConsumers: hasOtherConsumers)
+    }
+
+    static func blockage(by staying: Int) -> String {
+        "the first \(staying) cannot be moved, and those behind them were not checked"
+    }
+
+    static func stall(ready: Int, hasOtherConsumers: Bool) -> String {
         if hasOtherConsumers {
-            return
-                "the queue is not delivering its \(queue.messageCount) messages: another consumer may be the only active one"
+            return "the queue is not delivering its \(ready) messages: another consumer may be the only active one"
         }
-        guard silence > Self.maxQuiet else { return nil }
-        let seconds = Self.maxQuiet.nanoseconds / 1_000_000_000
-        return "the queue has \(queue.messageCount) messages and delivered none for \(seconds) s"
+        return "the queue has \(ready) messages and delivered none for \(maxQuiet.nanoseconds / 1_000_000_000) s"
     }
 
     func stop(for run: MoveRun) async throws(ClientError) {
@@ -212,24 +224,43 @@ final class QueueSource: MoveSource {
     func acknowledge(_ tag: UInt64, multiple: Bool) { channel.acknowledge(tag, multiple: multiple) }
 
     func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
-        if held > 0 { return try await safety.requeue(held, on: channel) }
-        // The queue handles requests in order, so its reply to this one shows that the acknowledgements have arrived.
-        _ = try await channel.count(order.from.name)
+        try await channel.endMove(from: order.from.name, puttingBack: held, safety)
     }
 
     func finish(_ tally: inout MoveTally) {
-        channel.dropCallbacks()
+        // The plan saw no risk, but a message may have shown one.
+        if channel.failure != nil { safety.recordUnreceived(min(order.prefetch, max(0, start.ready - tally.seen))) }
+        channel.complete(&tally, of: order, start: start)
+    }
+}
+
+/// What the sources that read a queue share.
+extension ClientChannel {
+    func reportEvents(to run: MoveRun) {
+        onBatchEnd = run.advance
+        onCancel = { _ in run.end(because: "its queue was deleted") }
+        onEnd = run.fail
+    }
+
+    func endMove(from queue: String, puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
+        if held > 0 { return try await safety.requeue(held, on: self) }
+        // The queue handles requests in order, so its reply to this one shows that the acknowledgements have arrived.
+        _ = try await count(queue)
+    }
+
+    /// Drops the callbacks, and adds to the tally what follows from the queue's counts at the `start`.
+    func complete(_ tally: inout MoveTally, of order: MoveOrder, start: QueueLength) {
+        dropCallbacks()
         tally.consumers = start.consumers
+
         // After a failure, it is unknown which acknowledgements the broker had stored. Any moved message may then still
         // be in this queue as well.
         let isCopy = order.keeps
         let mayLeaveDuplicates = !isCopy && order.target != .nowhere
-        if channel.failure != nil, mayLeaveDuplicates { tally.unsure += tally.moved }
+        if failure != nil, mayLeaveDuplicates { tally.unsure += tally.moved }
+
         let hasReachedHoldLimit = tally.held(by: order) >= HoldStatus.maxMessages
-        if hasReachedHoldLimit {
-            let unexaminedCount = max(0, start.ready - tally.seen)
-            tally.beyondLimit = unexaminedCount
-        }
+        if hasReachedHoldLimit { tally.beyondLimit = max(0, start.ready - tally.seen) }
     }
 }
 
@@ -295,7 +326,10 @@ final class ListedSource: MoveSource {
 }
 
 extension MoveOrder {
-    /// The prefetch count for the consumer that reads the source queue.
+    /// A move with a rate holds the messages of at most this many seconds, so that no consumer timeout requeues them.
+    private static let maxSecondsHeld = 10
+
+    /// The most messages of the source queue that are unacknowledged at a time.
     var prefetch: Int {
         // Messages that do not match a selection stay unacknowledged, and there may be any number of them.
         guard selection.isEmpty else { return HoldStatus.maxMessages }
@@ -303,7 +337,7 @@ extension MoveOrder {
         let isCopy = keeps
         let maxUnacknowledged = isCopy ? HoldStatus.maxMessages : Self.window
         // Messages beyond `count` would be requeued at the end, which may count towards their delivery limit.
-        return min(count, maxUnacknowledged)
+        return min(count, maxUnacknowledged, rate.map { $0 * Self.maxSecondsHeld } ?? .max)
     }
 }
 

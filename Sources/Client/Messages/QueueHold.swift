@@ -10,19 +10,18 @@ internal import WarrenTopology
 /// their delivery tags, so a move affects exactly the chosen ones, even if some are identical or the queue has other
 /// consumers.
 ///
-/// Messages are read in batches, called rounds. Each round uses a new consumer, so that the body sizes seen so far can
-/// limit the size of the next round.
+/// Messages are read in rounds, so that the body sizes seen so far can limit the size of the next one.
 final class QueueHold: MessageSource, MessageMoving {
     private struct Contents {
         /// The messages that the caller has not dequeued yet.
         var newMessages: [ReadMessage] = []
         /// The delivery tags of the messages that are held now.
         var tags: Set<UInt64> = []
-        var received = 0
+
         /// The number of messages that are held but not shown, because the byte limit was reached.
         var unshownCount = 0
         var bytes = 0
-        var largestSize = 1
+
         var status = HoldStatus()
         /// Why the messages are no longer held.
         var failure: String?
@@ -38,28 +37,19 @@ final class QueueHold: MessageSource, MessageMoving {
         }
     }
 
-    /// The number of messages in the first batch that is read. It is small because their sizes are not known yet.
-    private static let firstRound = 8
     private static let maxRound = 500
-    /// A round asks for at most this many times the number of messages received so far.
-    private static let roundGrowth = 3
-    /// After this time without a delivery, the broker is asked whether the queue still has messages.
-    private static let emptyCheckDelay: Duration = .seconds(1)
-    /// The time between two checks while waiting for deliveries or for a move.
+    /// The time between two checks while waiting for a move.
     private static let pollInterval: Duration = .milliseconds(20)
-    /// How long to wait for a delivery if the queue has other consumers. The wait is short because one of them may be
-    /// the single active consumer.
-    private static let sharedQueuePatience: Duration = .seconds(5)
 
     private let plan: MovePlan
     private let safety: SafetyCopy
     private let connection: ClientConnection
     private let channel: ClientChannel
+    private let reader: RoundReader
     private let mover: MessageMover
     private let contents = Mutex(Contents())
 
-    /// Begins to read. An auto-delete queue is read with `basic.get`: the broker would delete it when a consumer
-    /// leaves.
+    /// Begins to read.
     /// - Throws: A `ClientError`, or a `MessageFileError` if the safety copy cannot be made.
     init(_ plan: MovePlan, on connection: ClientConnection, mover: MessageMover) async throws {
         self.plan = plan
@@ -67,6 +57,7 @@ final class QueueHold: MessageSource, MessageMoving {
         self.mover = mover
         channel = try await connection.openChannel()
         safety = try SafetyCopy(plan)
+        reader = RoundReader(plan, on: channel, consumerTagPrefix: HoldStatus.tagPrefix)
         let ready = try await channel.count(queue).ready
         setCallbacks()
         contents.withLock { $0.status.isHarmedByReturn = plan.isHarmedByReturn }
@@ -86,7 +77,10 @@ final class QueueHold: MessageSource, MessageMoving {
             channel.onCancel = { [weak self] _ in
                 self?.fail("the queue was deleted, or the broker took its messages back")
             }
-            channel.onBatchEnd = { [weak self] in
+            var receivedBytes = 0
+            channel.onBatchEnd = { [weak self, unowned channel] in
+                if channel.receivedBodyBytes != receivedBytes { self?.mover.progressClock.touch() }
+                receivedBytes = channel.receivedBodyBytes
                 self?.safety.flushIfNeeded { [weak self] in self?.fail($0.description) }
             }
             channel.onEnd = { [weak self] in self?.fail("\($0)") }
@@ -96,11 +90,9 @@ final class QueueHold: MessageSource, MessageMoving {
     private func startReading(readyCount: Int) -> Task<Void, Never> {
         Task { [self] in
             do throws(ClientError) {
-                let count = min(plan.order.count, readyCount, HoldStatus.maxMessages)
-                // Avoid a consumer if the broker might delete the queue when that consumer leaves.
-                let mayBeAutoDelete = plan.source?.isAutoDelete != false
-                try await read(count, usesGet: mayBeAutoDelete)
+                try await read(min(plan.order.count, readyCount, HoldStatus.maxMessages))
             } catch {
+                safety.recordUnreceived(reader.outstanding)
                 fail("\(error)")
             }
             contents.withLock { $0.status.isReading = false }
@@ -134,8 +126,6 @@ final class QueueHold: MessageSource, MessageMoving {
     /// Why the messages are no longer held; nil while they are.
     var failure: String? { contents.withLock { $0.failure } }
 
-    private var received: Int { contents.withLock { $0.received } }
-
     private func recordDelivery(_ delivery: ClientChannel.Delivery) {
         var message = ReadMessage(delivery.message)
         message.tag = delivery.tag
@@ -149,65 +139,31 @@ final class QueueHold: MessageSource, MessageMoving {
                 contents.unshownCount += 1
             }
             contents.tags.insert(delivery.tag)
-            contents.received += 1
+
             contents.bytes += message.size
-            contents.largestSize = max(contents.largestSize, message.size)
         }
+        reader.recordDelivery(bytes: message.size)
     }
 
     private func fail(_ reason: String) { contents.withLock { $0.failure = $0.failure ?? reason } }
 
-    /// Reads round after round, until `count` messages are held, the byte limit is reached, the queue is empty or a
-    /// round delivers nothing.
-    private func read(_ count: Int, usesGet: Bool) async throws(ClientError) {
-        var didLastRoundDeliver = true
+    /// Reads round after round, until `count` messages are held, the byte limit is reached, or the queue delivers no more.
+    private func read(_ count: Int) async throws(ClientError) {
+        var mayDeliver = true
         while !Task.isCancelled, failure == nil {
-            // Count even after a round that delivered nothing, so that the status shows how many messages still wait.
-            let (ready, consumers) = try await channel.count(queue)
-            let roundSize = nextRoundSize(toward: count, ready: ready)
-            guard roundSize > 0, didLastRoundDeliver else { return }
-            let receivedBefore = received
-            if usesGet {
-                try await channel.call(all: [BasicGet](repeating: BasicGet(queue: queue), count: roundSize))
-                // The last message arrives after its `basic.get-ok`, so make one more round trip to wait for it.
-                _ = try await channel.count(queue)
-            } else {
-                let patience = consumers > 0 ? Self.sharedQueuePatience : Duration(QueueSource.maxQuiet)
-                try await consume(roundSize, patience: patience)
+            // Count even after the last round, so that the status shows how many messages still wait.
+            let ready = try await channel.count(queue).ready
+            let remainingBytes = contents.withLock { contents in
+                contents.status.waiting = ready
+                return HoldStatus.maxBytes - contents.bytes
             }
-            didLastRoundDeliver = received > receivedBefore
-        }
-    }
+            let size = min(count - reader.received, ready, Self.maxRound, reader.roundLimit(forBytes: remainingBytes))
+            guard size > 0, mayDeliver else { return }
 
-    /// Records how many messages are `ready`, and returns how many the next round should read.
-    private func nextRoundSize(toward count: Int, ready: Int) -> Int {
-        contents.withLock { contents in
-            contents.status.waiting = ready
-            // Assume that the next messages are as large as the largest so far, and round their number up.
-            let remainingBytes = HoldStatus.maxBytes - contents.bytes
-            let fittingCount = (remainingBytes + contents.largestSize - 1) / contents.largestSize
-            let roundLimit = min(Self.maxRound, max(Self.firstRound, Self.roundGrowth * contents.received))
-            return min(count - contents.received, ready, fittingCount, roundLimit)
+            // Nothing more is requested until the messages that a requeue could drop are on the disk.
+            if let failure = await safety.flush() { return fail(failure.description) }
+            if case .stalled = try await reader.read(size) { mayDeliver = false }
         }
-    }
-
-    /// Receives up to `count` messages with a new consumer, then cancels the consumer. Its deliveries stay
-    /// unacknowledged on the channel. `patience` is how long to wait for each next delivery.
-    private func consume(_ count: Int, patience: Duration) async throws(ClientError) {
-        let goal = received + count
-        let tag = HoldStatus.tagPrefix + "\(received)"
-        try await channel.call(BasicQos(prefetchCount: UInt16(count)))
-        try await channel.call(BasicConsume(queue: queue, consumerTag: tag))
-        var lastDelivery = (count: received, at: ContinuousClock.now)
-        while received < goal, failure == nil, .now - lastDelivery.at < patience {
-            // If the task is cancelled, the consumer must still be cancelled below.
-            do { try await Task.sleep(for: Self.pollInterval) } catch { break }
-            if received > lastDelivery.count { lastDelivery = (received, .now) }
-            // Stop if the queue is empty: other consumers may have taken the messages, or the messages may have
-            // expired.
-            if .now - lastDelivery.at > Self.emptyCheckDelay, try await channel.count(queue).ready == 0 { break }
-        }
-        try await channel.call(BasicCancel(consumerTag: tag))
     }
 
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
@@ -233,8 +189,7 @@ final class QueueHold: MessageSource, MessageMoving {
             return contents.reading
         }
         defer { contents.withLock { $0.runningMoves -= 1 } }
-        // Stop reading first. Otherwise each acknowledgement would let the current round's consumer receive one message
-        // too many.
+        // Stop reading first, because no delivery may be acknowledged during a round.
         reading?.cancel()
         await reading?.value
         let movePlan = try await MovePlan.read(order, at: endpoint)

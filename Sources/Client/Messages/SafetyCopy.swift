@@ -31,6 +31,8 @@ final class SafetyCopy: Sendable {
         var targets: Set<ExactName> = []
         /// What was observed when the messages were requeued; nil until then.
         var report: ReturnReport?
+        /// The messages that were on their way when the link broke.
+        var unreceived = 0
 
         func isAcknowledged(_ tag: UInt64) -> Bool { tag <= acknowledgedUpTo || entries[tag]?.isAcknowledged == true }
 
@@ -51,6 +53,8 @@ final class SafetyCopy: Sendable {
     /// Nil if no copy is kept.
     private let writer: BatchWriter?
     private let began = ContinuousClock.now
+    /// Whether the plan says that a requeue can drop a message.
+    private let expectsLossByRequeue: Bool
     private let contents = Mutex(Contents())
 
     private var keepsCopy: Bool { writer != nil }
@@ -60,6 +64,7 @@ final class SafetyCopy: Sendable {
     init(_ plan: MovePlan) throws(MessageFileError) {
         let queue = plan.order.from
         self.queue = queue
+        expectsLossByRequeue = plan.limitsUnsavedMessages
         guard let directory = plan.order.safetyCopies else {
             writer = nil
             return
@@ -105,6 +110,22 @@ final class SafetyCopy: Sendable {
 
     /// Calls `done` once all messages so far are on the disk, or with the reason why they are not.
     func flush(then done: @escaping @Sendable (MessageFileError?) -> Void) { writer?.flush(then: done) }
+
+    /// Returns once all messages so far are on the disk, or with the reason why they are not.
+    func flush() async -> MessageFileError? {
+        guard let writer else { return nil }
+        return await withCheckedContinuation { continuation in writer.flush { continuation.resume(returning: $0) } }
+    }
+
+    /// Records that the link broke while up to `count` messages were on their way. They count as possibly lost if the plan,
+    /// or any message that did arrive, shows that a requeue can drop one.
+    func recordUnreceived(_ count: Int) {
+        contents.withLock { contents in
+            if expectsLossByRequeue || contents.entries.values.contains(where: { !$0.whenReturned.isEmpty }) {
+                contents.unreceived = count
+            }
+        }
+    }
 
     /// Writes the new messages in the background.
     func flushIfNeeded(onFailure: @escaping @Sendable (MessageFileError) -> Void) {
@@ -166,6 +187,8 @@ final class SafetyCopy: Sendable {
         let (requeuedPositions, addedPositions) = positionsAtRisk(consumedWithin: consumedWithin)
         var risk = MessagesAtRisk(
             count: requeuedPositions.count + addedPositions.count, path: nil, wereReturned: !requeuedPositions.isEmpty)
+        risk.unreceived = contents.withLock { $0.unreceived }
+        if risk.unreceived > 0 { risk.wereReturned = true }
         do throws(MessageFileError) {
             if let file = try await writer?.finish()?.get() {
                 risk.path = file.path
@@ -174,7 +197,7 @@ final class SafetyCopy: Sendable {
         } catch {
             risk.problem = error.description
         }
-        let hasNothingToReport = risk.count == 0 && risk.problem == nil
+        let hasNothingToReport = risk.count == 0 && risk.unreceived == 0 && risk.problem == nil
         return hasNothingToReport ? nil : risk
     }
 

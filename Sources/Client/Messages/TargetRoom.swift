@@ -5,7 +5,7 @@ internal import WarrenTopology
 /// Tracks the free space in those target queues of a move that have a length or size limit. It performs no I/O.
 ///
 /// A full queue drops its oldest message and still confirms the new one, so the move must count to know when to stop.
-/// Other clients may fill the queue meanwhile, so the queue is measured again after half of its free space is used. In
+/// Other clients may fill the queue meanwhile, so the queue is measured again and again. In
 /// a queue that drops messages, a part of the limit is left free for those clients.
 struct TargetRoom {
     typealias Capacity = QueueBehaviour.Capacity
@@ -47,8 +47,9 @@ struct TargetRoom {
         /// How many messages were unacknowledged or otherwise not ready when the queue's total was last measured.
         var notReady = 0
         var hasConsumers = false
-        /// How many more messages may be published before the next measurement.
+        /// How many more messages and bytes may be published before the next measurement.
         var credit = 0
+        var byteCredit = 0
         /// Whether nothing was published since the last complete measurement.
         var isFresh = false
 
@@ -78,6 +79,8 @@ struct TargetRoom {
     /// a queue that others use, and a tenth in one that seems idle.
     private static let sharedHeadroomDivisor = 2
     private static let idleHeadroomDivisor = 10
+    /// The headroom is enough for the unmeasured messages of this many other moves.
+    private static let maxRivals = 4
     /// Caps an estimate of bytes, so that converting it to `Int` cannot overflow.
     static let maxEstimatedBytes = 0x1p62
 
@@ -93,7 +96,7 @@ struct TargetRoom {
         let mayFillToLimit = !leavesHeadroom || mayFillAsIdle
         // Only a queue that drops its oldest messages needs headroom. Any other refuses new ones when it is full.
         guard capacity.dropsHead, !mayFillToLimit else { return capacity }
-        let divisor = isShared ? Self.sharedHeadroomDivisor : Self.idleHeadroomDivisor
+        let divisor = headroomDivisor(of: queue)
         var usable = capacity
         usable.maxLength = capacity.maxLength.map { $0 - $0 / divisor }
         // A message that is larger than the usable size must still be able to enter the empty queue.
@@ -143,9 +146,23 @@ struct TargetRoom {
             sharedQueues.insert(request.queue.name.exact)
         }
         let freeLength = (request.capacity.maxLength ?? .max) - count
-        // Measure again when half of the free space is used.
-        gauge.credit = min(MoveOrder.window, max(1, freeLength / 2))
+        // Measure again when half of the free space is used, or a part of the headroom. Another move cannot see these
+        // messages until they arrive, so they must fit into the room that it leaves.
+        let (lengthStep, byteStep) = steps(in: request.queue, request.capacity)
+        gauge.credit = max(1, min(MoveOrder.window, freeLength / 2, lengthStep))
+        gauge.byteCredit = max(1, byteStep)
         gauges[request.queue.name.exact] = gauge
+    }
+
+    /// The most messages and bytes to publish between two measurements, so that several moves can share a queue.
+    private func steps(in queue: QueueInfo, _ capacity: Capacity) -> (length: Int, bytes: Int) {
+        guard capacity.dropsHead else { return (.max, .max) }
+        let divisor = headroomDivisor(of: queue) * Self.maxRivals
+        return (capacity.maxLength.map { $0 / divisor } ?? .max, capacity.maxBytes.map { $0 / divisor } ?? .max)
+    }
+
+    private func headroomDivisor(of queue: QueueInfo) -> Int {
+        sharedQueues.contains(queue.name.exact) ? Self.sharedHeadroomDivisor : Self.idleHeadroomDivisor
     }
 
     /// Reserves room for a message in every limited queue that it may reach. If any queue lacks room, this reserves
@@ -168,7 +185,7 @@ struct TargetRoom {
                 return Shortage(
                     request: fullRequest, reason: gauge.isFresh ? reason : nil, hasConsumers: gauge.hasConsumers)
             }
-            guard gauge.credit > 0 else {
+            guard gauge.credit > 0, gauge.byteCredit > 0 else {
                 // The message seems to fit, but so many were published that the queue must be counted again first.
                 return Shortage(
                     request: Request(queue: queue, capacity: capacity, wantsTotal: false, wantsBytes: false))
@@ -176,6 +193,7 @@ struct TargetRoom {
             gauge.count += 1
             gauge.bytes += size
             gauge.credit -= 1
+            gauge.byteCredit -= size
             gauge.isFresh = false
             updatedGauges.append((queue.name.exact, gauge))
         }

@@ -174,9 +174,7 @@ package struct RemoteTarget: Sendable {
     /// Why a command must not change the broker; nil if it may. `unlock` lists the names given with `--unlock`.
     package func refusal(unlock: [String]) -> String? {
         if let context, context.isReadOnly { return "the context \(context.name) is read-only" }
-        // Only the console unlocks a broker for a limited time. For a command, the time passed here does not matter.
-        guard lock.isClosed(at: .zero), !unlock.contains(lock.name) else { return nil }
-        return "\(lock.name) is locked; add --unlock \(lock.name)"
+        return lock.refusal(unlock: unlock)
     }
 
     /// A mover that uses only AMQP, with no fallback to a shovel.

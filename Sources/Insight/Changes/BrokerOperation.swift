@@ -1,4 +1,4 @@
-package import WarrenAudit
+import WarrenAudit
 package import WarrenManagementModel
 package import WarrenMessagesModel
 
@@ -19,7 +19,7 @@ package enum BrokerOperation: Sendable {
 
     case publish(to: ObjectID, key: String)
     /// Reads, moves, saves, restores or drops messages.
-    case move(MoveOrder)
+    case move(MoveOrder, to: OtherVhost? = nil)
     case tail(TailOrder)
 
     case setPolicy(PolicyInfo)

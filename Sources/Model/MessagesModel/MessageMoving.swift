@@ -36,6 +36,8 @@ package struct MoveOrder: Hashable, Sendable {
     package var keeps: Bool
     /// Which messages to move; the others stay. An empty selection moves all.
     package var selection: MessageSelection
+    /// The most messages to move in a second, within ``rates``; nil for as many as possible.
+    package var rate: Int?
     /// A new body for each message; nil keeps the old ones.
     package var body: [UInt8]?
     /// The directory for a copy of the messages that the broker could drop because of this order; nil to keep no copy.
@@ -90,6 +92,20 @@ package struct MoveOrder: Hashable, Sendable {
     /// The maximum number of messages that are published but not yet acknowledged in their queue. If the moving process
     /// is killed, up to this many may exist in both places.
     package static let window = 1_000
+    /// If a requeue can drop a message, no more than this many are requested from their queue and not yet saved.
+    package static let maxUnsaved = 50
+    package static let rates = 1...100_000
+
+    /// Why the order cannot keep to its ``rate``; nil if it can.
+    package var rateProblem: String? {
+        guard let rate else { return nil }
+        guard Self.rates.contains(rate) else {
+            return "a rate is from 1 to \(Self.rates.upperBound.grouped) messages a second"
+        }
+        guard holdsMessages else { return nil }
+        return
+            "a filter or a copy holds messages until the end, so it cannot have a rate; save the messages to a file, and restore that at a rate"
+    }
 
     /// Whether the order leaves some messages in the queue, because it copies or has a selection. These are held
     /// unacknowledged and requeued at the end, which can change their order.
@@ -170,6 +186,8 @@ package struct RestoreFile: Hashable, Sendable {
 package struct MessagesAtRisk: Hashable, Sendable {
     /// The number of messages. It may be 0 if there is only a ``problem`` to report.
     package var count: Int
+    /// How many more were requested from their queue when the link broke, and never arrived. They are in no copy.
+    package var unreceived = 0
     /// The path of the safety copy that contains the messages; nil if no copy was kept.
     package var path: String?
     /// True if some of the messages were requeued in their source, which may have dropped them already. False if they
@@ -197,6 +215,10 @@ package struct MessagesAtRisk: Hashable, Sendable {
                 text += ", and no copy was kept"
             }
             parts.append(text)
+        }
+        if unreceived > 0 {
+            parts.append(
+                "up to \(unreceived.grouped) \(count > 0 ? "more " : "")may have been lost on the way, without a copy")
         }
         if let problem { parts.append("the safety copy failed: \(problem)") }
         return parts.joined(separator: "; ")
@@ -277,14 +299,29 @@ package protocol MessageMoving: Sendable {
     func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally
+
+    /// When one of its moves or readings last received a part of a message, or a confirm; nil if none has. A program
+    /// that is asked to end keeps waiting for as long as this advances.
+    var lastProgress: ContinuousClock.Instant? { get }
 }
 
-/// Purges queues over AMQP, which returns the number of deleted messages. RabbitMQ's HTTP API does not.
+extension MessageMoving {
+    package var lastProgress: ContinuousClock.Instant? { nil }
+}
+
+/// What a queue answers to a passive declaration.
+package typealias QueueLength = (ready: Int, consumers: Int)
+
+/// Purges and counts queues over AMQP, whose numbers are exact. Those of RabbitMQ's HTTP API are seconds old.
 package protocol QueuePurging: Sendable {
     /// Purges a queue of the broker behind `endpoint`, and returns the count. Returns nil if the queue has certainly not
     /// been purged, for example because no AMQP address is proven to lead to that broker.
     /// - Throws: If the purge was sent but not answered. It must not be repeated, because new messages may have arrived.
     func purge(_ queue: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> Int?
+    /// Asks queues for their lengths, which counts as a use for `x-expires`. The result lacks those that could not be
+    /// asked.
+    func lengths(of queues: [QueueID], at endpoint: any Inspecting) async -> [QueueID: QueueLength]
+
     /// Throws if no AMQP address is known. It opens no connection.
     func requireAddress() async throws(EndpointError)
 }

@@ -35,7 +35,7 @@ package struct MoveNotice: Hashable, Sendable {
         if plan.restoresWithoutDeadLetterRoute { warnings.append(Self.withoutDeadLetterRoute("Some messages")) }
         if plan.restoresWithoutRetryRoute { warnings.append(Self.withoutRetryRoute("Some messages")) }
         let takesUnreadMessages = order.source == .queue || order.remainder > 0
-        if let source = plan.source, takesUnreadMessages { describeSource(source, order) }
+        if let source = plan.source, takesUnreadMessages { describeSource(source, plan) }
         if order.publishes { describeTarget(plan) }
         warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
         let targetsQueue = order.target == .origin || plan.targetQueue != nil
@@ -48,6 +48,13 @@ package struct MoveNotice: Hashable, Sendable {
             details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters are reset.")
         }
         if needsSafetyCopy { warnOfSafetyCopy(order) }
+        // Without a copy, a held message stays at risk after it has arrived.
+        let savesWhatArrives = order.safetyCopies != nil || !order.holdsMessages
+        if takesUnreadMessages, plan.limitsUnsavedMessages, savesWhatArrives {
+            warnings.append(
+                "Warren requests \(MoveOrder.maxUnsaved) messages at a time, so a broken link can lose at most that many."
+            )
+        }
     }
 
     /// Adds the sentences about the target, and copies the new warnings to ``targetWarnings``. Messages that were
@@ -82,11 +89,10 @@ package struct MoveNotice: Hashable, Sendable {
 
     /// Warns of each way in which the source queue could dead-letter or drop a message that is delivered and then
     /// requeued. If a message could be lost altogether, this sets ``needsSafetyCopy``.
-    private mutating func describeSource(_ source: QueueBehaviour, _ order: MoveOrder) {
-        // The hazards of holding a message are reported only if its delivery time is given. The actual time does not
-        // affect the sentences, so pass 0 if messages are held.
+    private mutating func describeSource(_ source: QueueBehaviour, _ plan: MovePlan) {
+        let order = plan.order
         let heldSince = order.holdsMessages ? 0 : nil
-        let losses = source.losses(returning: QueueBehaviour.Message(), heldSince: heldSince)
+        let losses = plan.lossesByRequeue
         needsSafetyCopy = !losses.isEmpty
         for hazard in source.hazards(heldSince: heldSince) {
             let fate =
@@ -195,6 +201,7 @@ package struct MoveNotice: Hashable, Sendable {
         var byQueue: [ExactName: Int] = [:]
         var byStayReason: [StayReason: Int] = [:]
         var newExchangeCount = 0
+        var ownExchangeCount = 0
         var newKeyCount = 0
         /// The messages that, if dead-lettered after the move, would reach other or more queues than before.
         var redirectedCount = 0
@@ -205,6 +212,7 @@ package struct MoveNotice: Hashable, Sendable {
         mutating func add(_ placement: Placement, queue name: String) {
             byQueue[name.exact, default: 0] += 1
             if placement.change == .exchange { newExchangeCount += 1 }
+            if placement.change == .ownExchange { ownExchangeCount += 1 }
             if placement.change == .key { newKeyCount += 1 }
             if placement.losesRetryRoute { lostRetryRouteCount += 1 }
             if placement.deadLetters == .dropped {
@@ -237,6 +245,11 @@ package struct MoveNotice: Hashable, Sendable {
                 details.append(
                     "The routing key of \(newKeyCount.counting("message")) changes to the name of the queue.")
             }
+            if ownExchangeCount > 0 {
+                details.append(
+                    "The exchange of \(ownExchangeCount.counting("message")) changes to one that leads to this queue alone."
+                )
+            }
             if newExchangeCount > 0 {
                 details.append(
                     "The exchange of \(newExchangeCount.counting("message")) changes to the default exchange, because the original "
@@ -266,6 +279,10 @@ package struct MoveNotice: Hashable, Sendable {
             "Each message keeps its routing key, unless the key names another queue. Its exchange changes to the "
                 + "default exchange if the original one does not lead to the target alone."
         )
+        if let exchange = plan.ownExchanges.first {
+            details.append(
+                "Where the default exchange is forbidden or would redirect a dead letter, it changes to \(exchange).")
+        }
     }
 
     /// Warns of the hazards of the queues that any message could reach from the target exchange. The temporary queues
@@ -283,7 +300,13 @@ package struct MoveNotice: Hashable, Sendable {
     private mutating func describeTargetQueue(_ queue: QueueBehaviour, _ plan: MovePlan) {
         recordDroppingTargets(of: [queue], plan)
         warn(of: queue.losses().map { (queue.queue.name, $0) }, plan.order)
-        if plan.target?.nameMayRedirectDeadLetters(of: queue) == true {
+        let hasOwnExchange = !plan.ownExchanges.isEmpty
+        if !hasOwnExchange, plan.target?.hashesAllKeysOfDeadLetters(of: queue) == true {
+            warnings.append(
+                "\(queue.queue.name) dead-letters to an exchange that hashes CC and BCC too. A message that cannot keep its "
+                    + "exchange will go to different queues than before if it is dead-lettered, although it keeps its key."
+            )
+        } else if plan.target?.nameMayRedirectDeadLetters(of: queue) == true, !hasOwnExchange {
             warnings.append(
                 "\(queue.queue.name) dead-letters by routing key. A message that cannot keep its key will go to "
                     + "different queues than before if it is dead-lettered.")
@@ -298,12 +321,15 @@ package struct MoveNotice: Hashable, Sendable {
         let origins = plan.expectedOrigins
         guard !origins.isEmpty else { return }
         let names = origins.map(\.queue.name)
+        let isOfSkipped = FrameworkProfile.workQueue(ofSkippedQueue: order.from.name) != nil
         let count = order.count == MoveOrder.all ? "all" : "up to \(order.count.grouped)"
-        destinations = ["Expected: \(count) to \(Figures.some(names)), whose dead letters reach this queue."]
+        destinations = [
+            "Expected: \(count) to \(Figures.some(names)), whose \(isOfSkipped ? "skipped messages" : "dead letters") reach this queue."
+        ]
         recordDroppingTargets(of: origins, plan)
-        // If requeueing could drop the messages, the user is not asked again once they have been read. So give the
+        // With a rate, or if requeueing could drop the messages, the user is not asked again once they have been read. So give the
         // warnings about the origins now.
-        if plan.isHarmedByReturn {
+        if plan.isHarmedByReturn || !order.isReviewed {
             warn(of: origins.flatMap { queue in queue.losses().map { (queue.queue.name, $0) } }, order)
         }
         let mayLoseRetryRoute = names.contains { !topology.sharedExchanges(feeding: $0).isEmpty }

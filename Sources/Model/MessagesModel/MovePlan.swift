@@ -2,6 +2,9 @@ import WarrenAMQP
 package import WarrenManagementModel
 package import WarrenTopology
 
+/// The target of a move, if it is in another vhost than the source, or on another broker.
+package typealias OtherVhost = (endpoint: any Inspecting, vhost: String)
+
 /// What an order will do to its messages, based on the broker's current state. The dialog and the mover use the same
 /// plan.
 package struct MovePlan: Sendable {
@@ -37,7 +40,7 @@ package struct MovePlan: Sendable {
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the order cannot be carried out, or if the broker cannot be
     ///   read.
     package static func read(
-        _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)? = nil
+        _ order: MoveOrder, at endpoint: any Inspecting, to other: OtherVhost? = nil
     ) async throws(EndpointError) -> MovePlan {
         let operation = order.isLook ? "the reading" : "the move"
         do throws(EndpointError) {
@@ -47,13 +50,38 @@ package struct MovePlan: Sendable {
         }
     }
 
+    /// Plans orders that save queues to files, with a few requests for each vhost. A queue that is gone gets no plan.
+    package static func read(saving orders: [MoveOrder], at endpoint: any Inspecting) async throws(EndpointError)
+        -> [MovePlan]
+    {
+        var plans: [MovePlan] = []
+        for (vhost, orders) in Dictionary(grouping: orders, by: \.from.vhost.exact).sorted(by: { $0.key < $1.key }) {
+            let topology = try await VhostTopology.read(vhost.wrappedValue, at: endpoint)
+            let names = orders.map(\.from.name)
+            let protocols = try await OtherProtocol.usedByClients(
+                feeding: names, in: topology.vhost, areQueues: true, at: endpoint, known: topology)
+            let sources = try await topology.behaviours(ofSources: names, at: endpoint)
+            plans += orders.compactMap { order in
+                sources[order.from.name.exact].map { MovePlan(order, from: $0, protocols: protocols) }
+            }
+        }
+        return plans
+    }
+
+    private init(_ order: MoveOrder, from source: QueueBehaviour, protocols: Set<OtherProtocol>) {
+        self.order = order
+        self.source = source
+        self.protocols = protocols
+    }
+
     /// Reads and checks the target, and then the source. The errors leave the name of the operation empty, because
     /// ``read(_:at:to:)`` fills it in.
     private init(
-        _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)?
+        _ order: MoveOrder, at endpoint: any Inspecting, to other: OtherVhost?
     ) async throws(EndpointError) {
         self.order = order
         hasTargetElsewhere = other != nil
+        if let problem = order.rateProblem { throw .notBegun("", reason: problem) }
         if order.publishes {
             target = try await .read(other?.vhost ?? order.from.vhost, at: other?.endpoint ?? endpoint)
             try checkTarget()
@@ -138,27 +166,49 @@ package struct MovePlan: Sendable {
     /// the order.
     package var isHarmedByReturn: Bool { source?.hazards(heldSince: nil).isEmpty == false }
 
-    /// The write permission that must be checked before any message is read. Nil if it is enough to check permissions
-    /// for each message once it has been read.
-    package var requiredPermission: WritePermission? {
+    /// The ways in which the source could lose a message that has not been read yet, if it is delivered and then requeued.
+    var lossesByRequeue: [Hazard] {
+        // The hazards of holding a message are reported only if its delivery time is given. Which time it is does not matter.
+        source?.losses(returning: QueueBehaviour.Message(), heldSince: order.holdsMessages ? 0 : nil) ?? []
+    }
+
+    /// Whether deliveries are at risk until they are saved, so that only ``MoveOrder/maxUnsaved`` may be on their way.
+    package var limitsUnsavedMessages: Bool { !lossesByRequeue.isEmpty }
+
+    /// The write permissions of which the user must have one before any message is read. Empty if it is enough to check
+    /// permissions for each message once it has been read.
+    package var alternativePermissions: [WritePermission] {
         switch order.target {
         case .exchange(let name):
             // Checking a permission publishes a test message. Skip the check if a plugin's exchange is on the route,
             // because that exchange might store the message.
             let isSafeToCheck = target?.route(from: name, keys: nil).passesPlugin == false
-            return isSafeToCheck ? WritePermission(exchange: name) : nil
+            return isSafeToCheck ? [WritePermission(exchange: name)] : []
         case .queue, .origin:
-            // If requeueing could drop a message, make sure beforehand that there is a way to publish it. The default
-            // exchange can reach any queue.
-            return isHarmedByReturn && order.source == .queue ? .defaultExchange : nil
-        case .file, .nowhere: return nil
+            // If requeueing could drop a message, make sure beforehand that there is a way to publish it.
+            return isHarmedByReturn && order.source == .queue ? permissionsThatReachTarget : []
+        case .file, .nowhere: return []
         }
+    }
+
+    /// Each of these lets any message reach the target alone. The default exchange can reach any queue.
+    var permissionsThatReachTarget: [WritePermission] {
+        [.defaultExchange] + ownExchanges.map { WritePermission(exchange: $0) }
+    }
+
+    /// The exchanges that pass every message to the only target queue, and to no other.
+    var ownExchanges: [String] {
+        let queues = targetQueue.map { [$0] } ?? expectedOrigins
+        guard let target, order.conversionLeg == nil, queues.count == 1 else { return [] }
+        return target.exchanges(leadingOnlyTo: queues[0].queue.name, keys: nil)
     }
 
     /// The queues that unread messages are likely to be sent back to.
     var expectedOrigins: [QueueBehaviour] {
         guard let target, order.target == .origin else { return [] }
-        return target.possibleDeadLetterSources(of: order.from.name).sorted().compactMap(target.behaviour(of:))
+        var names = target.possibleDeadLetterSources(of: order.from.name)
+        if let name = FrameworkProfile.workQueue(ofSkippedQueue: order.from.name) { names.insert(name.exact) }
+        return names.sorted().compactMap(target.behaviour(of:))
     }
 
     /// Whether the messages return to a queue that had room for them before. That is true of a conversion, and of a
@@ -183,6 +233,54 @@ package struct MovePlan: Sendable {
         return newQueues.filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }
     }
 
+    /// A target queue whose policies have changed since the plan was read, so that it could drop messages.
+    package struct StricterTarget: Sendable {
+        package let queue: String
+        /// What it has got, such as "a limit of 3,000 messages".
+        package let novelty: String
+        /// The length below which it drops nothing; nil if its length does not tell.
+        package let safeLength: Int?
+    }
+
+    /// Reads the policies of the target's vhost again. `origins` are the queues that messages were sent back to so far.
+    /// - Throws: If they cannot be read.
+    package func stricterTarget(origins: [ExactName], at endpoint: any Inspecting) async throws(EndpointError)
+        -> StricterTarget?
+    {
+        guard let target else { return nil }
+        var names = origins
+        if case .queue(let name) = order.target { names = [name.exact] }
+        if case .exchange(let name) = order.target { names = target.route(from: name, keys: nil).queues }
+
+        let policies = try await target.currentPolicies(at: endpoint)
+        for name in names where !name.wrappedValue.hasPrefix(TailOrder.queuePrefix) {
+            guard let planned = target.behaviour(of: name), let current = target.behaviour(of: name, under: policies)
+            else { continue }
+            if let stricter = novelty(of: current, since: planned) { return stricter }
+        }
+        return nil
+    }
+
+    /// A limit that refuses messages is no novelty, because its nack ends the move and nothing is lost.
+    private func novelty(of current: QueueBehaviour, since planned: QueueBehaviour) -> StricterTarget? {
+        let name = current.queue.name
+        let knownHazards = planned.losses()
+        if let hazard = current.losses().first(where: { !knownHazards.contains($0) }) {
+            let novelty =
+                if case .expiry(let ttl, _) = hazard { "a TTL of \(ttl.asDuration)" } else {
+                    "a setting that can drop messages"
+                }
+            return StricterTarget(queue: name, novelty: novelty, safeLength: nil)
+        }
+        guard let limits = capacity(of: current), limits.dropsHead else { return nil }
+        let plannedLimits = capacity(of: planned).flatMap { $0.dropsHead ? $0 : nil }
+        if let bytes = limits.maxBytes, bytes < plannedLimits?.maxBytes ?? .max {
+            return StricterTarget(queue: name, novelty: "a limit of \(bytes.counting("byte"))", safeLength: nil)
+        }
+        guard let length = limits.maxLength, length < plannedLimits?.maxLength ?? .max else { return nil }
+        return StricterTarget(queue: name, novelty: "a limit of \(length.counting("message"))", safeLength: length)
+    }
+
     /// The limits of a target queue that this order could exceed; nil if there are none.
     package func capacity(of queue: QueueBehaviour) -> QueueBehaviour.Capacity? {
         guard var capacity = queue.capacity else { return nil }
@@ -200,6 +298,7 @@ package struct MovePlan: Sendable {
 
     /// Why this order must not be carried out with a shovel; nil if a shovel is safe.
     package var obstacleToShovel: String? {
+        if order.rate != nil { return "a shovel cannot keep to a rate" }
         if source?.isAutoDelete == true { return "a shovel would delete the auto-delete queue \(order.from.name)" }
         guard let queue = targetQueue else { return nil }
         if capacity(of: queue) != nil { return "a shovel would not stop at the limit of \(queue.queue.name)" }

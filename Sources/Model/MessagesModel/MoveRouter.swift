@@ -31,6 +31,8 @@ package struct Placement: Sendable {
         case none
         /// It arrives through the default exchange, with its own routing key.
         case exchange
+        /// It arrives through an exchange that leads only to its queue, with its own routing key.
+        case ownExchange
         /// Its routing key becomes the queue's name.
         case key
     }
@@ -81,6 +83,7 @@ package struct Placement: Sendable {
 ///    not change where a dead letter goes.
 /// 3. The default exchange, with the queue's name as the key. The message is not moved if its dead letter would then be
 ///    dropped, unless the user was warned of that.
+/// 4. Any other exchange that provably leads to nothing else, such as the fanout exchange of a MassTransit endpoint.
 ///
 /// A way is skipped once the broker has refused the permission for it.
 package struct MoveRouter: Sendable {
@@ -155,8 +158,13 @@ package struct MoveRouter: Sendable {
         var address = Address(exchange: message.originalExchange.exact, keys: message.keys)
         if order.target == .origin {
             // Send the message back with the exchange and keys that it had when it failed, not its current ones.
-            guard let failure = message.failure else { return .stays(.noOrigin) }
-            address = Address(origins: failure.origins, exchange: failure.exchange?.exact, keys: failure.keys)
+            if let failure = message.failure {
+                address = Address(origins: failure.origins, exchange: failure.exchange?.exact, keys: failure.keys)
+            } else if let queue = FrameworkProfile.workQueue(ofSkippedQueue: order.from.name) {
+                address.origins = [.queue(queue)]
+            } else {
+                return .stays(.noOrigin)
+            }
         }
         if let decision = cachedDecisions[address] { return decision }
         if cachedDecisions.count == Self.maxCachedDecisions { cachedDecisions.removeAll() }
@@ -297,12 +305,23 @@ package struct MoveRouter: Sendable {
                     exchange: "", key: key, blindCopies: ccKeys.filter(namesNoQueue) + [queueNameKey],
                     change: changeByDefaultExchange))
         }
-        // Last resort: the default exchange with the queue's name as the key.
+        // Third choice: the default exchange with the queue's name as the key.
         let ccKeysNamingNoQueue = address.keys.filter(namesNoQueue).filter { $0 != key }
         ways.append(
             Placement(
                 exchange: "", key: queueNameKey, blindCopies: ccKeysNamingNoQueue,
                 change: key == queueNameKey ? changeByDefaultExchange : .key))
+        // For a user who may not use the default exchange, and for a dead letter that an extra key would redirect. A
+        // conversion promises to keep the exchange, so it has no such way.
+        if plan.order.conversionLeg == nil {
+            let keys = address.keys.isEmpty ? [queueNameKey] : address.keys
+            for exchange in topology.exchanges(leadingOnlyTo: name.wrappedValue, keys: keys) where isUsable(exchange) {
+                ways.append(
+                    Placement(
+                        exchange: exchange, key: keys[0], blindCopies: ccKeys, change: key == nil ? .key : .ownExchange)
+                )
+            }
+        }
         return ways.map { way in
             var way = way
             way.permission = permission(for: way, topology)
@@ -326,7 +345,7 @@ package struct MoveRouter: Sendable {
             return .stays(.deadLetterRoute)
         }
         let firstChoice = ways[0]
-        way.lacksPermission = !isPermitted(firstChoice)
+        way.lacksPermission = !isPermitted(firstChoice) && way.exchange.isEmpty
         way.losesRetryRoute = losesRetryRoute(address, by: way, to: name, topology)
         way.setTargetQueues([queue], plan)
         return .goes(way)

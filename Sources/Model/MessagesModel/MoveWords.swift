@@ -21,8 +21,12 @@ extension MoveOrder {
         return target == .nowhere ? ("drop from", "dropping from") : ("save from", "saving")
     }
 
-    /// What the order does, as a sentence.
+    /// What the order does, in whole sentences.
     package var summary: String {
+        sentence + (rate.map { " The rate is at most \($0.counting("message")) a second." } ?? "")
+    }
+
+    private var sentence: String {
         if case .file(let file) = source {
             return "The messages of \(file.path) are published to the end of the queue. The file stays."
         }
@@ -126,6 +130,7 @@ extension MoveOrder {
         var logged: [String: JSONValue] = ["count": count == Self.all ? "all" : .integer(count)]
         if case .file(let file) = source { logged["from"] = .string(file.path) }
         if target != .nowhere { logged["keeps"] = .bool(keeps) }
+        logged["rate"] = rate.map(JSONValue.integer)
         if namesTarget { logged["to"] = .string(target.words) }
         return logged
     }

@@ -25,20 +25,6 @@ package enum OtherProtocol: CaseIterable, Sendable {
         return "A message that was published over \(name) loses \(fields)."
     }
 
-    /// The warnings to show before the messages of these queues are saved. The broker is queried once for each virtual
-    /// host, not for each queue.
-    package static func warnings(saving queues: [QueueID], at endpoint: any Inspecting) async throws(EndpointError)
-        -> [String]
-    {
-        var protocols: Set<OtherProtocol> = []
-        for (vhost, ids) in Dictionary(grouping: queues, by: \.vhost.exact) {
-            protocols.formUnion(
-                try await usedByClients(feeding: ids.map(\.name), in: vhost.wrappedValue, areQueues: true, at: endpoint)
-            )
-        }
-        return allCases.filter(protocols.contains).map(\.warning)
-    }
-
     /// The traces that RabbitMQ leaves in a converted message: prefixes of header names, or of the property `type`.
     static let markers: [(text: String, origin: OtherProtocol)] = [
         ("x-amqp-1.0", .amqp10), ("amqp-1.0", .amqp10), ("x-opt-", .amqp10), ("x-mqtt-", .mqtt),

@@ -38,8 +38,9 @@ extension PermissionChecking {
     /// - Throws: If the broker cannot be asked.
     package func obstacle(to plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError) -> String? {
         guard plan.isHarmedByReturn else { return nil }
-        let missing = try await missingPermissions(among: [.defaultExchange], in: plan.order.from.vhost, at: endpoint)
-        if let permission = missing.first { return permission.refusal }
+        let alternatives = Set(plan.permissionsThatReachTarget)
+        let missing = try await missingPermissions(among: alternatives, in: plan.order.from.vhost, at: endpoint)
+        if missing == alternatives { return WritePermission.defaultExchange.refusal }
         return try await lackOfRoomAtOrigin(of: plan, at: endpoint)
     }
 

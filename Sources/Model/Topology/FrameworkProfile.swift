@@ -53,6 +53,9 @@ package struct FrameworkProfile: Sendable {
     var names: [Purpose: [NamePart]] = [:]
     /// The suffix that turns the name of a queue into that of its scheduling queue, which also holds its retries.
     var schedulingSuffix: String?
+    /// The suffix that turns the name of a queue into that of the queue for the messages that no consumer wanted. Such
+    /// messages do not record where they came from.
+    var skippedSuffix: String?
 
     /// The bytes with which all of the framework's message bodies begin. Only such a body is searched for a
     /// ``Field/json(_:)``.
@@ -85,6 +88,7 @@ package struct FrameworkProfile: Sendable {
         // MassTransit, "Exceptions": error pipe; the constants are in `MessageHeaders`.
         FrameworkProfile(
             name: "MassTransit", names: [.errorQueue: [.suffix("_error"), .suffix("_skipped")]],
+            skippedSuffix: "_skipped",
             error: .header("MT-Fault-Message"), origin: .address(.header("MT-Fault-InputAddress"))),
         // NServiceBus, "Message Headers": error forwarding headers; "RabbitMQ Delayed Delivery".
         FrameworkProfile(
@@ -155,6 +159,12 @@ package struct FrameworkProfile: Sendable {
     /// that of a scheduling queue.
     package static func workQueue(ofSchedulingQueue name: String) -> String? {
         guard let suffix = all.compactMap(\.schedulingSuffix).first(where: name.hasSuffix) else { return nil }
+        return String(name.dropLast(suffix.count))
+    }
+
+    /// The queue whose skipped messages a queue holds, such as "ship" for "ship_skipped"; nil for any other name.
+    package static func workQueue(ofSkippedQueue name: String) -> String? {
+        guard let suffix = all.compactMap(\.skippedSuffix).first(where: name.hasSuffix) else { return nil }
         return String(name.dropLast(suffix.count))
     }
 

@@ -23,6 +23,9 @@ package struct Route: Hashable, Sendable {
     /// Whether the message passes an exchange of a plugin, which may delay, drop or forward it.
     package private(set) var passesPlugin = false
 
+    /// Whether the message passes an exchange that chooses among several destinations by a hash of all its keys.
+    package private(set) var hashesAllKeys = false
+
     /// Whether the message is certain to reach all of ``queues`` and no others, without a plugin that could delay it.
     package var isExact: Bool { isComplete && !passesPlugin && certainQueues.count == queues.count }
 
@@ -68,6 +71,9 @@ package struct Route: Hashable, Sendable {
             guard let currentExchange = try exchange(name) else { continue }
             if !currentExchange.isBuiltIn { passesPlugin = true }
             if !currentExchange.routesByBindings { isComplete = false }
+            if currentExchange.plugin?.hashesAllKeys == true, currentExchange.bindings.count > 1 {
+                hashesAllKeys = true
+            }
             var isCertainlyRouted = false
             var mayBeRouted = false
             for (binding, certainlyMatches) in currentExchange.bindings(matching: keys, headers: headers) {

@@ -31,8 +31,14 @@ package final class RoutingExchange: Sendable {
     /// Whether the exchange delivers messages along its bindings. False for plugin types that do something else with a
     /// message, and for unknown types.
     var routesByBindings: Bool {
-        Self.builtInTypes.contains(type) || ["x-consistent-hash", "x-modulus-hash", "x-random"].contains(type)
+        hasBuiltInRouting || plugin?.routesByBindings == true
     }
+
+    /// Whether it routes as one of the four types of AMQP does, perhaps after a delay.
+    package var hasBuiltInRouting: Bool { Self.builtInTypes.contains(type) }
+
+    /// What is known of its type; nil for a built-in type and for an unknown one.
+    package var plugin: PluginExchange? { PluginExchange.byType[type] }
 
     /// The bindings that a message may follow, each with whether it certainly does. Pass nil for keys or headers that
     /// are not known.

@@ -50,6 +50,53 @@ package final class VhostTopology: Sendable {
         queues[queue].map { QueueBehaviour($0, on: broker, in: self) }
     }
 
+    /// How a queue behaves under other policies than those that it was read with.
+    package func behaviour(of name: ExactName, under policies: PolicyIndex) -> QueueBehaviour? {
+        guard var queue = queues[name] else { return nil }
+        queue.effectivePolicyDefinition = nil
+        // Only the broker can evaluate some patterns, so its choice of such a policy stands.
+        let keepsPolicy = policies.ignoredPolicies.contains { $0.policy.name.exact == queue.policy.exact }
+        if !keepsPolicy { queue.policy = policies.choice(for: queue).policy }
+        return QueueBehaviour(policies.applied(to: queue), on: broker, in: self)
+    }
+
+    /// Reads the vhost's policies and operator policies again, both at once.
+    package func currentPolicies(at endpoint: any Inspecting) async throws(EndpointError) -> PolicyIndex {
+        guard broker.hasPolicies else { return PolicyIndex([], on: broker) }
+        let (policies, operatorPolicies) = try await concurrently { () throws(EndpointError) in
+            try await endpoint.policies(vhost: vhost)
+        } and: { [vhost] () throws(EndpointError) in
+            try await endpoint.operatorPolicies(vhost: vhost)
+        }
+        return PolicyIndex(policies + operatorPolicies, on: broker)
+    }
+
+    /// The exchanges that are bound to a queue and pass a message with these keys to it alone. Pass nil for any message.
+    package func exchanges(leadingOnlyTo queue: String, keys: [RoutingKey]?) -> [String] {
+        bindings(to: queue, isQueue: true).map(\.source).distinctNames.sorted().filter { name in
+            let route = route(from: name, keys: keys)
+            return exchange(name)?.internal != true && route.isExact && route.queues == [queue.exact]
+        }
+    }
+
+    /// Like ``behaviour(of:)`` for queues that are emptied, with the releases of their members. Those that do not exist
+    /// are left out.
+    package func behaviours(ofSources names: [String], at endpoint: any Inspecting) async throws(EndpointError)
+        -> [ExactName: QueueBehaviour]
+    {
+        var nodesByMembers: [Set<String>: [NodeInfo]] = [:]
+        var behaviours: [ExactName: QueueBehaviour] = [:]
+        for queue in names.compactMap({ queues[$0.exact] }) {
+            let members = Set(queue.members ?? [])
+            if nodesByMembers[members] == nil {
+                nodesByMembers[members] = try await QueueBehaviour.nodesWithVersions(for: queue, at: endpoint)
+            }
+            behaviours[queue.name.exact] = QueueBehaviour(
+                queue, on: broker, nodes: nodesByMembers[members] ?? [], in: self)
+        }
+        return behaviours
+    }
+
     /// The exchange with this name; nil if there is none. The default exchange may be missing too.
     package func exchange(_ name: String) -> ExchangeInfo? {
         routing.exchanges[ObjectID(vhost: vhost, name: name)]?.info
@@ -149,6 +196,7 @@ package final class VhostTopology: Sendable {
             if becomesUnroutable { return .dropped }
             // The remaining checks compare the two routes, which requires the old keys.
             guard oldKeys != nil else { continue }
+            if before.route.hashesAllKeys { return .redirected }
             if after.route.queues.count > before.route.queues.count { return .duplicated }
             let reachesSameQueues =
                 before.route.isComplete && Set(before.route.queues) == Set(after.route.queues)
@@ -160,23 +208,35 @@ package final class VhostTopology: Sendable {
     }
 
     /// Whether a message in the queue `start` might be dead-lettered to different queues than before, if it is
-    /// republished with that queue's name among its routing keys. Chains of dead-letter queues are followed too.
+    /// republished with that queue's name among its routing keys.
     package func nameMayRedirectDeadLetters(of start: QueueBehaviour) -> Bool {
         let nameAsKey = Array(start.queue.name.utf8)
-        var pendingQueues = [start]
-        var seenQueues = Set([start.queue.name.exact])
-        while let queue = pendingQueues.popLast() {
-            // Skip a queue that gives its dead letters a fixed routing key.
-            guard let (routeOfAnyKey, fixedKeys) = queue.deadLetterRoute(keys: nil), fixedKeys == nil else { continue }
-            let reachedByName = queue.deadLetterRoute(keys: [nameAsKey])?.route.queues ?? []
+        return deadLetterRoutesByKey(from: start).contains { queue, routeOfAnyKey in
             // If some destinations are unknown, a redirection cannot be ruled out.
             guard routeOfAnyKey.isComplete else { return true }
             // The key can make a difference only if there are several queues, and the route to them is not certain.
             let keyChoosesQueue = !routeOfAnyKey.isExact && routeOfAnyKey.queues.count > 1
-            if keyChoosesQueue, !reachedByName.isEmpty { return true }
-            pendingQueues += routeOfAnyKey.queues.filter { seenQueues.insert($0).inserted }.compactMap(behaviour(of:))
+            return keyChoosesQueue && queue.deadLetterRoute(keys: [nameAsKey])?.route.queues.isEmpty == false
         }
-        return false
+    }
+
+    /// Whether the dead letters of a queue pass an exchange that routes by all their keys, even those in `BCC`.
+    package func hashesAllKeysOfDeadLetters(of start: QueueBehaviour) -> Bool {
+        deadLetterRoutesByKey(from: start).contains { $0.route.hashesAllKeys }
+    }
+
+    /// The chain of queues from `start` that dead-letter with the message's own keys, each with the route of any key.
+    private func deadLetterRoutesByKey(from start: QueueBehaviour) -> [(queue: QueueBehaviour, route: Route)] {
+        var routes: [(queue: QueueBehaviour, route: Route)] = []
+        var pendingQueues = [start]
+        var seenQueues = Set([start.queue.name.exact])
+        while let queue = pendingQueues.popLast() {
+            // Skip a queue that gives its dead letters a fixed routing key.
+            guard let (route, fixedKeys) = queue.deadLetterRoute(keys: nil), fixedKeys == nil else { continue }
+            routes.append((queue, route))
+            pendingQueues += route.queues.filter { seenQueues.insert($0).inserted }.compactMap(behaviour(of:))
+        }
+        return routes
     }
 
     /// The queues and exchanges from which messages may reach the named ones: through bindings, as unroutable messages
@@ -276,7 +336,8 @@ extension QueueBehaviour {
 
     /// The cluster's nodes, with their versions where these are known. They tell which releases a quorum queue's
     /// members run. Empty if the queue is not a RabbitMQ quorum queue, or the broker has only one node.
-    private static func nodesWithVersions(for queue: QueueInfo, at endpoint: any Inspecting) async throws(EndpointError)
+    fileprivate static func nodesWithVersions(for queue: QueueInfo, at endpoint: any Inspecting)
+        async throws(EndpointError)
         -> [NodeInfo]
     {
         let broker = try await endpoint.capabilities()

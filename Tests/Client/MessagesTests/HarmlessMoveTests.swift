@@ -181,7 +181,8 @@ struct HarmlessMoveTests {
                     TargetRoom.Length(ready: ready), for: room.fullMeasurement(of: target.queue, limits[0].capacity))
                 return (0..<10).count { _ in room.reserve(in: limits, propertyBytes: 0, bodyBytes: 1) == nil }
             }
-            #expect(reserved == [5, 0, 0])
+            // So small a queue is measured again after each message.
+            #expect(reserved == [1, 0, 0])
         }
     }
 }

@@ -77,15 +77,17 @@ struct MessageMoverTests {
             let target = try await connection.openChannel()
             let late = LateConfirm(of: 5, on: target)
             let order = MoveOrder(from: Self.old, to: .queue("new"), count: 5)
-            let source = QueueSource(order, on: try await connection.openChannel(), isAutoDelete: false, start: (5, 0))
             let plan = try await MovePlan.read(order, at: broker.endpoint)
+            let safety = try SafetyCopy(plan)
+            let source = QueueSource(
+                order, on: try await connection.openChannel(), isAutoDelete: false, safety: safety, start: (5, 0))
             let publishing = MoveRun.Publishing(
                 user: nil, isImpersonator: false, room: TargetRoom(source: "old", fillsIdleQueues: false),
                 meter: QueueMeter(channel: broker.channel, endpoint: broker.endpoint),
                 probe: PermissionProbe(on: connection))
             let run = MoveRun(
                 order, plan, from: source, to: BrokerTarget(target), publishing: publishing,
-                safety: try SafetyCopy(plan), on: connection.eventLoop
+                safety: safety, on: connection.eventLoop, clock: ProgressClock()
             ) {
                 late.report($0)
             }

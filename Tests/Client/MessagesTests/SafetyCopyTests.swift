@@ -40,7 +40,7 @@ struct SafetyCopyTests {
             let notice = MoveNotice(
                 try await MovePlan.read(.look(at: old, count: 3, safetyCopies: copies), at: broker.endpoint))
             #expect(
-                notice.risksLoss != isAllowed && notice.warnings.last?.contains(copies ?? "No copy is kept") == true)
+                notice.risksLoss != isAllowed && notice.warnings.contains { $0.contains(copies ?? "No copy is kept") })
             let first = try await broker.hold(old, count: 1, copies: copies).hold
             await first.close()
             #expect(try first.hold?.atRisk == nil && folder.copiedBodies() == [])

@@ -241,7 +241,7 @@ struct EverydayJobsTests {
             try await user.console.wait(for: "both queues") { $0.list.rows.count == 2 }
             try await user.press(" ", " ", "Q")
             try await user.sees("Convert 2 queues?")
-            try await user.console.wait(for: "the plans") { ($0.dialog as? BulkDialog)?.canConfirm == true }
+            try await user.console.wait(for: "the plans") { ($0.dialog as? ConfirmDialog)?.canConfirm == true }
             try await user.press("y")
             for name in names {
                 try await user.console.wait(for: "\(name) to be converted") { state in

@@ -25,6 +25,7 @@ final class HeadlessConsole {
     let endpoint: RemoteEndpoint
     private let services: BrokerServices
     private let news: News
+    private let log: ActionLog
     /// For the copies of queues.
     private let folder: TemporaryFolder
     private let polling: Task<Void, Never>
@@ -42,7 +43,8 @@ final class HeadlessConsole {
 
         var settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
         folder = try TemporaryFolder()
-        settings.actionLog = ActionLog(file: URL(filePath: folder.path + "/actions.jsonl"))
+        log = ActionLog(file: URL(filePath: folder.path + "/actions.jsonl"))
+        settings.actionLog = log
         let news = News()
         self.news = news
         client = PollingClient(
@@ -125,7 +127,7 @@ final class HeadlessConsole {
         for effect in state.update(event, at: client.now) {
             switch effect {
             case .reread(let ticket, let consoleOrder):
-                let reading = await consoleOrder.order.readConsequences(endpoint)
+                let reading = await consoleOrder.order.readConsequences(PlanSource(endpoint))
                 if case .failure(let error) = reading { failedReading = error }
                 await handle(.reread(ticket, reading))
             case .perform(let consoleOrder) where consoleOrder.words.verb == "read":
@@ -135,7 +137,8 @@ final class HeadlessConsole {
                     news.events.withLock { $0.append(.performed(consoleOrder, result)) }
                 }
             case .perform(let consoleOrder):
-                await handle(.performed(consoleOrder, await consoleOrder.order.run(services)))
+                let executor = Executor(services, log: log, lockRefusal: nil) { _ in nil }
+                await handle(ConsoleEvent(await executor.carryOut(consoleOrder.order), of: consoleOrder))
             case .verify(let consoleOrder):
                 await handle(.verified(consoleOrder, isDone: await consoleOrder.order.isDone(at: endpoint)))
             case .request(let request): request.base.send(services)

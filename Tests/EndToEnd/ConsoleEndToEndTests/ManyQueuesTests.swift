@@ -61,7 +61,7 @@ struct ManyQueuesTests {
         #expect(headless.state.monitor.counted?.counts.source == .prometheus(nodes: ["warrentest@localhost"]))
         await headless.press([" ", "p"])
         try await headless.answer { dialog in
-            if let bulk = dialog as? BulkDialog, bulk.focus == .confirm { .enter } else { .tab }
+            (dialog as? ConfirmDialog)?.focus == .confirm ? .enter : .tab
         }
         await headless.press(["1"])
         try await headless.wait(for: "samples from before the console started") {

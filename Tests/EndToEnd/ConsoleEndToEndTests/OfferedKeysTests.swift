@@ -219,8 +219,7 @@ private struct Walk {
         try await headless.answer { dialog in
             switch dialog {
             case let form as Form: Self.next(in: form)
-            case let confirmation as ConfirmDialog: Self.next(in: confirmation, of: name)
-            case let bulk as BulkDialog: Self.next(in: bulk)
+            case let confirmation as ConfirmDialog: Self.next(in: confirmation)
             // The console talks to the first node: choose the last one.
             case let menu as FaultMenu: menu.node == menu.nodes.last ? .enter : .right
             default: .escape
@@ -251,17 +250,11 @@ private struct Walk {
     }
 
     /// The next key for a confirmation: types the name if it is required, then presses the button.
-    private static func next(in confirmation: ConfirmDialog, of name: String) -> Key {
+    private static func next(in confirmation: ConfirmDialog) -> Key {
+        let name = confirmation.textToType
         let typed = confirmation.typedName.text
         if confirmation.focus == .name, typed != name { return .character(Array(name)[typed.count]) }
         return confirmation.focus == .confirm && confirmation.canConfirm ? .enter : .tab
-    }
-
-    /// The next key for several changes: types their number if it is required, then presses the button.
-    private static func next(in bulk: BulkDialog) -> Key {
-        let number = Array("\(bulk.consoleOrders.count)")
-        if bulk.focus == .field, !bulk.canConfirm { return .character(number[bulk.field.text.count]) }
-        return bulk.focus == .confirm && bulk.canConfirm ? .enter : .tab
     }
 
     /// Waits until the console shows the change, because the next key depends on it.

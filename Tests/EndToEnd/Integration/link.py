@@ -1,7 +1,8 @@
-"""What may lie between Warren and a management API: distance, overload, failures, and a proxy that rewrites paths."""
+"""What may lie between Warren and a broker: distance, overload, failures, and a proxy that rewrites paths."""
 import contextlib
 import http.client
 import http.server
+import socket
 import threading
 import time
 
@@ -72,3 +73,51 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return reply.status, reply.headers, reply.read()
 
     do_GET = do_PUT = do_POST = do_DELETE = answer
+
+
+class Wire:
+    """A TCP proxy on a free port that carries `speed` bytes a second in each direction of each connection."""
+
+    def __init__(self, port, speed):
+        self.broker_port, self.speed = port, speed
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.uri = f"amqp://127.0.0.1:{self.listener.getsockname()[1]}"
+        self.sockets = []
+        # The bytes that have come from the broker.
+        self.received = 0
+
+    def __enter__(self):
+        threading.Thread(target=self.accept, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.sockets.append(self.listener)
+        self.cut()
+        for each in self.sockets:
+            each.close()
+
+    def cut(self):
+        """Breaks the open connections. What is on its way is lost."""
+        for each in list(self.sockets):
+            with contextlib.suppress(OSError):
+                each.shutdown(socket.SHUT_RDWR)
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                client = self.listener.accept()[0]
+                broker = socket.create_connection(("127.0.0.1", self.broker_port))
+                for each in client, broker:
+                    each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                    self.sockets.append(each)
+                threading.Thread(target=self.carry, args=(client, broker, False), daemon=True).start()
+                threading.Thread(target=self.carry, args=(broker, client, True), daemon=True).start()
+
+    def carry(self, source, target, is_from_broker):
+        with contextlib.suppress(OSError):
+            while data := source.recv(8192):
+                target.sendall(data)
+                if is_from_broker:
+                    self.received += len(data)
+                time.sleep(len(data) / self.speed)
+            target.shutdown(socket.SHUT_WR)

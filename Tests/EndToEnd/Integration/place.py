@@ -2,12 +2,13 @@ import contextlib
 import itertools
 import json
 import sys
+import time
 import uuid
 
 import pika
 
 from brokers import HERE, eventually, output, run, tethered
-from terminal import Console
+from terminal import Console, Screen
 
 
 class Place:
@@ -56,12 +57,12 @@ class Place:
         self.channel.exchange_declare(exchange, "topic", durable=True)
         self.channel.queue_bind(queue, exchange, key)
 
-    def publish(self, key, count, exchange="", **properties):
-        """The bodies are the key and a number. Returns once the broker has all of them."""
+    def publish(self, key, count, exchange="", size=0, **properties):
+        """The bodies are the key and a number, padded with spaces to `size`. Returns once the broker has all of them."""
         with self.connection.channel() as channel:
             channel.tx_select()
             for number in range(count):
-                channel.basic_publish(exchange, key, f"{key} {number}", pika.BasicProperties(delivery_mode=2, **properties))
+                channel.basic_publish(exchange, key, f"{key} {number}".ljust(size), pika.BasicProperties(delivery_mode=2, **properties))
             channel.tx_commit()
 
     def take(self, queue):
@@ -117,3 +118,16 @@ class Place:
         console.expect(queue)
         console.press(f":queues {queue}\r")
         return console
+
+    @contextlib.contextmanager
+    def screen(self, panel, name):
+        """The screen of a console in which a panel is filtered for a name."""
+        with Console(self.folder, "env", "LINES=40", "COLUMNS=120", self.binary, "--context", self.vhost) as console:
+            console.expect("live")
+            console.press(f":{panel}\r", f"/{name}\r")
+            screen = Screen(console)
+            eventually(lambda: "│>" in screen.text(), "a row")
+            yield screen
+
+    def wait_for_statistics(self, queue, count):
+        eventually(lambda: self.api("GET", "queues", f"/{queue}").get("messages_ready") == count or time.sleep(0.3), "the statistics")

@@ -11,7 +11,7 @@ import pytest
 
 from brokers import HERE, eventually
 from live import Publisher, Worker
-from terminal import Console
+from terminal import Console, Screen
 
 BACKLOG, DEAD_LETTERS = 300, 20
 CTRL_D, CLEAR, UP, DOWN, ESC = "\x04", "\x15", "\x1bOA", "\x1bOB", "\x1b"
@@ -227,34 +227,6 @@ def test_every_action_that_changes_a_broker_has_a_case():
     sources = "".join(file.read_text() for file in (HERE.parents[2] / "Sources/Console").rglob("*.swift"))
     actions = set(re.findall(r'name: "([a-z-]+)", defaultKeys:(?:(?!run:|name: ").)*isDangerous: true', sources, re.DOTALL))
     assert actions == {case.action for case in CASES.values()} | set(NOT_ON_RABBITMQ_4_3)
-
-
-class Screen:
-    """What a console shows, as a terminal would draw it."""
-
-    def __init__(self, console):
-        import pyte
-        self.console, self.cells = console, pyte.Screen(120, 40)
-        self.stream, self.fed = pyte.ByteStream(self.cells), 0
-
-    def lines(self):
-        self.console.press("\x0c", wait=0.5)
-        self.stream.feed(self.console.written[self.fed:])
-        self.fed = len(self.console.written)
-        return self.cells.display
-
-    def text(self):
-        return "\n".join(self.lines())
-
-    def dialog(self):
-        """The text of the box with the Cancel button, in one line."""
-        lines = self.lines()
-        for row, line in enumerate(lines):
-            if (button := line.find(" Cancel ")) >= 0:
-                left, right = line.rfind("│", 0, button), line.find("│", button)
-                top = max((above for above in range(row) if lines[above][left] == "╭"), default=row)
-                return " ".join(" ".join(each[left + 1:right].strip("─") for each in lines[top:row]).split())
-        return ""
 
 
 def act(case, shop):

@@ -90,7 +90,7 @@ struct SideEffectTests {
 
         /// The sentences that the confirmation of a change has for its side effects.
         func says(_ order: ChangeOrder) async throws -> [String] {
-            try await order.readConsequences(self).get().effects.sentences
+            try await order.readConsequences(PlanSource(self)).get().effects.sentences
         }
     }
 
@@ -291,7 +291,8 @@ struct SideEffectTests {
         #expect(
             try await broker.says(deletion("jobs")).first
                 == "Also deletes 12 auto-delete exchanges: x0, x1, x2, x3, x4 and 7 more.")
-        #expect(try await deletion("jobs").readConsequences(broker).get().undo?.steps.count == 25)
+        #expect(
+            try await deletion("jobs").readConsequences(PlanSource(broker)).get().undos.values.first?.steps.count == 25)
     }
 
     @Test("removing one of two bindings of a consistent-hash exchange says that the queue gets nothing more")
@@ -301,7 +302,27 @@ struct SideEffectTests {
         }
         let broker = Broker(exchangeList: [exchange("ring", "x-consistent-hash")], bindingList: bindings)
         #expect(try await broker.says(.unbind(bindings[0])).first?.hasPrefix("jobs gets no more messages") == true)
-        #expect(try await broker.says(.unbind(bindings[2])).isEmpty)
+        #expect(try await broker.says(.unbind(bindings[2])).allSatisfy { !$0.contains("gets no more messages") })
+    }
+
+    /// `test_plugin_exchanges.py` compares these sentences with RabbitMQ 4.3.6.
+    @Test(
+        "a new binding at the exchange of a plugin says what else it does, or that this is not known",
+        arguments: [
+            ("x-consistent-hash", "An undo does not bring them back."), ("x-modulus-hash", "An undo brings them back."),
+            ("x-recent-history", "sends its last 20 messages to each new binding"),
+            ("x-lvc", "The effect on routing was not checked"),
+            ("x-random", nil), ("direct", nil),
+        ])
+    func pluginBinding(type: String, words: String?) async throws {
+        func binding(_ queue: String) -> BindingInfo {
+            BindingInfo(vhost: "/", source: "x", destination: queue, routingKey: "1")
+        }
+        let broker = Broker(
+            queueList: [queue("a"), queue("b")], exchangeList: [exchange("x", type)], bindingList: [binding("a")])
+        let said = try await broker.predicts(.bind(binding("b")))
+        #expect(words.map(said.contains) ?? said.isEmpty, "\(said)")
+        #expect(try await broker.predicts(.bind(binding("a"))).isEmpty || type == "x-lvc")
     }
 
     @Test("deleting or unbinding a partition names its super stream")
@@ -362,7 +383,13 @@ struct SideEffectTests {
                 ["max-length-bytes": 500],
                 ["A length limit drops about 15 messages from the head of jobs.", limit + "500 bytes."]
             ),
-            (["message-ttl": 60_000], ["Messages expire after 1 minute in jobs."]),
+            (
+                ["message-ttl": 60_000],
+                [
+                    "Messages expire after 1 minute in jobs.",
+                    "The new TTL does not apply to the messages that are already in jobs. Newer ones stay counted behind them after they have expired, and leave when they reach the head.",
+                ]
+            ),
             (["expires": 60_000], ["Queues are deleted with their messages after 1 minute without use: jobs."]),
             (
                 ["max-length": 5, "dead-letter-exchange": "missing"],

@@ -41,7 +41,7 @@ extension ConsoleState {
         case .follow: toggleFollowing()
         case .pickVhost: dialog = ChoiceMenu.vhosts(self)
         case .allVhosts: return pick(vhost: nil)
-        case .undo: askUndo()
+        case .undo: return askUndo()
         case .stopMove: return stopActivity()
         case .pause:
             playback?.isPlaying.toggle()

@@ -4,12 +4,17 @@ import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenPanelKit
 
-/// Several changes that are sent one after the other.
+/// The steps of a group, which are sent one after the other.
 struct BulkRun: Sendable {
-    let verb: String
-    let total: Int
-    /// The undo that the run carries out; nil if it is not an undo.
-    let undo: Undo?
+    /// A purge or deletion does not continue after the console has stood still for this long.
+    static let maxPause: Duration = .seconds(60)
+
+    let group: ConsoleOrder
+    var verb: String { group.words.verb }
+    var total: Int { group.steps.count }
+    private var undo: Undo? { group.undoing }
+    /// How to undo the steps that have succeeded.
+    var undos: [Undo] = []
     var waiting: ArraySlice<ConsoleOrder>
     /// The change that was sent last. Results of other changes do not belong to this run.
     var sent: ConsoleOrder?
@@ -31,11 +36,9 @@ struct BulkRun: Sendable {
     /// One warning for each converted queue whose messages may have been affected by the conversion.
     private var caveats: [String] = []
 
-    init(_ consoleOrders: [ConsoleOrder], verb: String, undo: Undo?) {
-        self.verb = verb
-        self.undo = undo
-        total = consoleOrders.count
-        waiting = consoleOrders[...]
+    init(_ group: ConsoleOrder) {
+        self.group = group
+        waiting = group.steps[...]
     }
 
     /// Records the result of one change.
@@ -54,7 +57,7 @@ struct BulkRun: Sendable {
             let queuePrefix = undo == nil ? "\(order.from.name): " : ""
             recordFailure(queuePrefix + tally.summary(for: order))
             // If this run is an undo and lines of its file remain, it is offered again and resumes there.
-            isRestored = tally.nextLine == nil
+            if tally.nextLine != nil { isRestored = false }
         case .success(.converted(let conversion)):
             let summary = "\(conversion.names.queue.name): \(conversion.words)"
             if conversion.problem != nil {
@@ -72,14 +75,16 @@ struct BulkRun: Sendable {
         recordFailure(error.message)
         // The broker did not answer. Further changes would time out too, and might still be applied at any later time.
         if error.leavesResultUnknown { stop(because: "the last result is unknown") }
-        // An undo recreates its object in the first change, and restores any messages in a long-running one (a job). If
-        // either of these fails, stop, because the later changes depend on it.
-        let isFirstChange = done == 1
-        let isJob = sent?.job != nil
-        if undo != nil, isFirstChange || isJob {
-            isRestored = false
-            stop()
-        }
+        // The other steps of an undo depend on the declaration of their queue. The undo is offered again then, and also if
+        // its messages could not be restored.
+        guard let undo, let sent else { return }
+        let isDeclaration = if case .queue? = sent.evidence { true } else { false }
+        guard isDeclaration || sent.restore != nil else { return }
+        isRestored = false
+        let queuesAfter = undo.targets.drop { $0 != sent.target }.dropFirst()
+        let ownSteps = waiting.prefix { !queuesAfter.contains($0.target) }
+        dropped += ownSteps.count
+        waiting = waiting.dropFirst(ownSteps.count)
     }
 
     private mutating func recordFailure(_ message: String) {
@@ -97,9 +102,15 @@ struct BulkRun: Sendable {
         stopReason = reason ?? stopReason
     }
 
+    /// Ends the run because the executor has held back the step that was sent last.
+    mutating func stopBeforeSentStep(because reason: String) {
+        dropped += 1
+        stop(because: reason)
+    }
+
     /// The status message for the run: its progress while it is running, and its result once it has ended.
     var status: StatusMessage {
-        if dropped > 0 { return stoppedStatus }
+        if dropped > 0, waiting.isEmpty { return stoppedStatus }
         if !waiting.isEmpty || done < total {
             let stopHint = waiting.isEmpty ? "" : "; esc stops it"
             return StatusMessage(outcome: .pending, text: "\(verb): \(done) of \(total)\(details)\(stopHint)")
@@ -117,7 +128,8 @@ struct BulkRun: Sendable {
     private var stoppedStatus: StatusMessage {
         let errors = failed > 0 ? "\(failed) failed: \(firstError ?? "")" : nil
         let reasons = [stopReason, errors].compactMap { $0 }
-        let summary = "\(verb): stopped after \(total - dropped) of \(total)\(details)"
+        let progress = dropped == total ? "nothing was changed" : "stopped after \(total - dropped) of \(total)"
+        let summary = "\(verb): \(progress)\(details)"
         return StatusMessage(
             outcome: reasons.isEmpty ? .note : .failed, text: ([summary] + reasons).joined(separator: "; "))
     }

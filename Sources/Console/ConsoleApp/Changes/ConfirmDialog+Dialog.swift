@@ -23,13 +23,14 @@ extension ConfirmDialog: ConsoleDialog {
         case .stays: state.dialog = next
         case .cancelled:
             state.closeDialog()
-            state.status = .note("\(consoleOrder.words.verb) \(consoleOrder.words.title): cancelled")
+            state.status = .note("\(consoleOrder.title): cancelled")
             state.reopenForm(of: consoleOrder)
         case .confirmed:
             // If the broker refuses the change, the form that led here opens again.
             if state.sentForm?.consoleOrder == consoleOrder { state.sentForm?.isAwaited = true }
-            let confirmedOrder = self.confirmed
-            return state.send(confirmedOrder)
+            let effects = state.send(confirmed(at: state.now))
+            if consoleOrder.isOfMarkedRows, !effects.isEmpty { state.list.clearMarks() }
+            return effects
         }
         return []
     }
@@ -37,8 +38,12 @@ extension ConfirmDialog: ConsoleDialog {
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         let width = canvas.dialogWidth
         var lines = targetLines(state) + [.empty]
+        lines += notice.map { DialogLine.wrap($0, .critical, width) } ?? []
         lines += consequenceLines(at: state.now, width: width)
-        lines += typedNameLines(width: width)
+        let typing = requestToType(width: width) + typingField
+        // The objects of a group come last, because there may be many.
+        let objects = objectLines(width: width)
+        lines += typing + (typing.isEmpty || objects.isEmpty ? [] : [.empty]) + objects
         lines += optionLines
         canvas.putDialog(question, lines + [.empty, buttonLine], badge: state.contextBadge, page: state.dialogPage)
     }
@@ -46,7 +51,7 @@ extension ConfirmDialog: ConsoleDialog {
     /// The dialog's title, with the number of messages that would be deleted.
     private var question: String {
         let words = consoleOrder.words
-        var title = "\(words.verb.capitalizedFirst) \(words.noun)?"
+        var title = words.question ?? "\(words.verb.capitalizedFirst) \(words.noun)?"
         if case .known(let radius) = lookup, let lostCount = radius.lostMessages, lostCount > 0 {
             title += " \(Figures.messages(lostCount)) will be deleted"
         }
@@ -69,12 +74,21 @@ extension ConfirmDialog: ConsoleDialog {
                 "Checking for side effects. If there are none, the change is made without a question …", .text, width)
         case .pending: [.text("Refreshing the \(consoleOrder.words.noun) …", .text)]
         case .failed(let error): DialogLine.wrap(error.message, .critical, width, limit: 4)
-        case .known(let radius): radius.phrases(at: now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
+        case .known(let radius): phrases(of: radius, at: now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
         }
     }
 
-    /// The request to type the object's name, and the field for it; empty if the name is not required.
-    private func typedNameLines(width: Int) -> [DialogLine] {
+    private func phrases(of radius: BlastRadius, at now: Duration) -> [Phrase] {
+        radius.phrases(at: now) + (consoleOrder.omission.map { [($0, .text)] } ?? [])
+    }
+
+    private func objectLines(width: Int) -> [DialogLine] {
+        guard case .known(let radius) = lookup else { return [] }
+        return radius.objects.flatMap { DialogLine.wrap($0, .dim, width) }
+    }
+
+    /// The request to type the object's name; empty if a key is enough.
+    private func requestToType(width: Int) -> [DialogLine] {
         let isNameRequired = focusOrder.contains(.name)
         guard isNameRequired else { return [] }
         let words = consoleOrder.words
@@ -86,9 +100,17 @@ extension ConfirmDialog: ConsoleDialog {
             }
         // Spell out the name only if it is not obvious from the title above.
         let isNameObvious = consoleOrder.target.name == words.title || words.isAboutQueue
-        let whatToType = isNameObvious ? "the \(words.noun)'s name" : consoleOrder.target.name
-        var lines = [.empty] + DialogLine.wrap("\(request) \(whatToType) to confirm.", .warning, width)
-        lines.append(.field("name", typedName, isFocused: focus == .name))
+        let name = isNameObvious ? "the \(words.noun)'s name" : textToType
+        let whatToType =
+            consoleOrder.isGroup ? "the number of \(consoleOrder.steps[0].words.noun)s, \(textToType)," : name
+        return [.empty] + DialogLine.wrap("\(request) \(whatToType) to confirm.", .warning, width)
+    }
+
+    private var typingField: [DialogLine] {
+        guard focusOrder.contains(.name) else { return [] }
+        var lines: [DialogLine] = [
+            .field(consoleOrder.isGroup ? "number" : "name", typedName, isFocused: focus == .name)
+        ]
         if refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
         return lines
     }

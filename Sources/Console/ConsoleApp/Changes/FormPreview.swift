@@ -36,24 +36,23 @@ extension ConsoleState {
         return [.reread(ticket, consoleOrder)]
     }
 
-    /// Whether the confirmation dialog can be skipped, because the form has already shown the change's consequences for
-    /// long enough to read them. If the change may delete messages, the user must also have pressed Enter on the submit
-    /// button rather than in a field.
-    func hasPreviewed(_ consoleOrder: ConsoleOrder, in form: Form) -> Bool {
-        guard formPreview?.consoleOrder == consoleOrder, case .known(let radius)? = formPreview?.lookup else {
-            return false
-        }
-        let age = now - radius.readAt
-        let isCurrent = age <= BlastRadius.maxAge
-        guard !radius.needsTypedName, isCurrent else { return false }
-        if radius.isHarmless { return true }
-        let wasShownLongEnough = age >= .confirmDelay
-        guard wasShownLongEnough else { return false }
+    /// The plan that the form has shown for long enough to read it, so that no confirmation dialog is needed; nil if there
+    /// is none. If the change may delete messages, the user must also have pressed Enter on the submit button rather than
+    /// in a field.
+    func previewedRadius(of consoleOrder: ConsoleOrder, in form: Form) -> BlastRadius? {
+        guard formPreview?.consoleOrder == consoleOrder, case .known(let radius)? = formPreview?.lookup,
+            !radius.needsTypedName
+        else { return nil }
+        if radius.isHarmless { return radius }
+
+        let wasShownLongEnough = now - radius.readAt >= .confirmDelay
+        guard wasShownLongEnough else { return nil }
+
         // An unknown number of lost messages (nil) also counts as a possible deletion.
         let mayDeleteDirectly = radius.lostMessages != 0
         let mayDelete = mayDeleteDirectly || radius.effects.lostMessages > 0
         let isSubmitButtonFocused = form.focus == form.submit
-        return isSubmitButtonFocused || !mayDelete
+        return isSubmitButtonFocused || !mayDelete ? radius : nil
     }
 
     /// The lines above the fields of a form: its summary, followed by what submitting it would do.

@@ -24,6 +24,8 @@ indirect enum ConsoleEvent: Sendable {
     case contextOpened(Ticket, Result<ConsoleBroker, EndpointError>)
     /// A change that was sent to the broker has succeeded or failed.
     case performed(ConsoleOrder, Result<OrderResult, EndpointError>)
+    /// A confirmed change was not sent, because the broker no longer fits its plan.
+    case surprised(ConsoleOrder, Surprise)
     /// The console has checked whether the broker applied a change that got no reply. `isDone` is nil if the check was
     /// inconclusive.
     case verified(ConsoleOrder, isDone: Bool?)
@@ -44,5 +46,14 @@ indirect enum ConsoleEvent: Sendable {
         case .key, .paste, .mouse, .edited: true
         default: false
         }
+    }
+}
+
+extension ConsoleEvent {
+    /// The end of a change that the executor was given.
+    init(_ outcome: Executor.Outcome, of consoleOrder: ConsoleOrder) {
+        var ended = consoleOrder
+        ended.undo = outcome.undo ?? consoleOrder.undo
+        self = outcome.surprise.map { .surprised(ended, $0) } ?? .performed(ended, outcome.result)
     }
 }

@@ -136,7 +136,12 @@ final class ConsoleLoop {
             // Moves and drills are the activities that do not stop when the user switches to another broker.
             return browsesQueue || broker.state.activities.contains { !$0.stopsOnSwitch }
         }
-        let deadline = ContinuousClock.now + (needsLongWait ? Self.jobWait : Self.changeWait)
+        let start = ContinuousClock.now
+        // The wait starts anew for as long as requested messages keep arriving, because a requeue could drop them.
+        var deadline: ContinuousClock.Instant {
+            let lastProgress = brokers.compactMap { $0.session.broker.mover?.lastProgress }.max() ?? start
+            return max(start, lastProgress) + (needsLongWait ? Self.jobWait : Self.changeWait)
+        }
         func isBusy(_ broker: OpenBroker) -> Bool { broker.session.pendingChanges > 0 || broker.session.workers.isBusy }
         while brokers.contains(where: isBusy), .now < deadline {
             draw()

@@ -134,6 +134,7 @@ struct Session {
     private mutating func updateBookkeeping(for event: ConsoleEvent) {
         if case .monitor = event { awaitsPage = false }
         if case .performed = event { pendingChanges -= 1 }
+        if case .surprised = event { pendingChanges -= 1 }
         // Report a completed purge that kept a copy. It moved the messages to a file, so its result is `.moved`.
         if case .performed(let consoleOrder, .success(.moved(let tally, _))) = event, tally.isComplete,
             consoleOrder.kind == .purge
@@ -254,7 +255,7 @@ struct Session {
             onConversion?(consoleOrder.target, true)
             let outcome = await executor.carryOut(consoleOrder.order)
             onConversion?(consoleOrder.target, false)
-            mailbox.post(.performed(consoleOrder, outcome.result))
+            mailbox.post(ConsoleEvent(outcome, of: consoleOrder))
             if let failure = outcome.logFailure {
                 mailbox.post(.trouble("the result of this change was not logged: \(failure)"))
             }

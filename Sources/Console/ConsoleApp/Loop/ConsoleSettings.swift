@@ -21,6 +21,8 @@ package struct ConsoleSettings: Sendable {
     /// How to notify the user of a new problem; nil for no notifications.
     package var notify: Notify?
     package var diagnosis = DiagnosisOptions()
+    /// Whether an embedded broker has a data directory that outlasts the console.
+    package var keepsData = false
     /// Whether a guided tour leads through the panels.
     package var hasTour = false
     /// The message that is shown until the first key is pressed.

@@ -10,7 +10,8 @@ indirect enum Effect: Hashable, Sendable {
     /// Fetch the current state of the object to be changed, for the confirmation dialog; answer with
     /// ``ConsoleEvent/reread(_:_:)``.
     case reread(Ticket, ConsoleOrder)
-    /// Log the change, make it, and log its result; answer with ``ConsoleEvent/performed(_:_:)``.
+    /// Check the change, make it, and log it; answer with ``ConsoleEvent/performed(_:_:)`` or
+    /// ``ConsoleEvent/surprised(_:_:)``.
     case perform(ConsoleOrder)
     /// Check whether a change that got no response took effect; answer with ``ConsoleEvent/verified(_:isDone:)``.
     case verify(ConsoleOrder)

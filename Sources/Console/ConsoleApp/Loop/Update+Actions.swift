@@ -86,6 +86,10 @@ extension ConsoleState {
     /// `followsForm`, the user has already submitted a form, so the change is sent without asking if it proves
     /// harmless.
     mutating func confirm(_ consoleOrder: ConsoleOrder, followsForm: Bool = false) -> [Effect] {
+        if let refusal = refusalOfSecondGroup(consoleOrder) {
+            status = .note(refusal)
+            return []
+        }
         let ticket = nextTicket()
         dialog = ConfirmDialog(consoleOrder, followsForm: followsForm, at: now, ticket: ticket)
         return [.reread(ticket, consoleOrder)]
@@ -99,6 +103,7 @@ extension ConsoleState {
             status = .note(refusal)
             return []
         }
+        if consoleOrder.isGroup { return start(group: consoleOrder) }
         status = .pending(consoleOrder)
         return apply(consoleOrder.willStart(self)) + [.perform(consoleOrder)]
     }
@@ -113,7 +118,30 @@ extension ConsoleState {
         if unknownResults.contains(where: { $0.consoleOrder == consoleOrder }) {
             return "\(consoleOrder.words.verb): the same change was already sent, and its result is unknown"
         }
-        return consoleOrder.refusal(self)
+        return refusalOfSecondGroup(consoleOrder) ?? consoleOrder.refusal(self)
+    }
+
+    /// Asks again about a change that the executor has held back. If another dialog is open, it only says why nothing
+    /// was changed.
+    mutating func askAgain(about step: ConsoleOrder, _ surprise: Surprise) -> [Effect] {
+        var effects = apply(step.didEnd(self, .failure(surprise.error)))
+        var consoleOrder = step
+        if let group = bulkRun?.group, bulkRun?.sent == step {
+            consoleOrder = group
+            bulkRun?.stopBeforeSentStep(because: surprise.reason)
+            effects += sendNextBulkChange()
+        } else {
+            status = .finished(step, .failure(surprise.error))
+        }
+        guard var radius = surprise.radius, dialog == nil, !isTooSmall else {
+            finishForm(of: step, .failure(surprise.error))
+            return effects
+        }
+        stamp(&radius)
+        dialog = ConfirmDialog(
+            askingAgain: consoleOrder.remainder(after: surprise), radius, notice: surprise.notice, at: now,
+            ticket: nextTicket())
+        return effects
     }
 
     /// Switches to the next longer refresh interval. After the longest comes the shortest.
@@ -146,7 +174,12 @@ extension ConsoleState {
         }
         let connectionsText = connections == 1 ? "1 connection is" : "\(connections.grouped) connections are"
         let messagesText = messages == 1 ? "1 message is" : "\(messages.grouped) messages are"
-        return "The broker runs in this process: \(connectionsText) open and \(messagesText) queued."
+        let summary = "The broker runs in this process: \(connectionsText) open and \(messagesText) queued."
+        guard messages > 0 else { return summary }
+        return summary
+            + (settings.keepsData
+                ? " Persistent messages in durable queues are kept."
+                : " Quitting deletes them; start with --data DIR to keep them.")
     }
 
     /// Quits or suspends the console. An embedded broker stops with the console, so in that case the user is asked

@@ -23,9 +23,16 @@ extension ConsoleState {
     /// Sends the change of a submitted form. If the change may have side effects that the form did not preview, it goes
     /// to the confirmation dialog instead, which checks for them and asks the user if there are any.
     fileprivate mutating func submit(_ consoleOrder: ConsoleOrder, of form: Form) -> [Effect] {
-        let areSideEffectsKnown =
-            SideEffects.areRuledOut(for: consoleOrder.operations) || hasPreviewed(consoleOrder, in: form)
-        let effects = areSideEffectsKnown ? send(consoleOrder) : confirm(consoleOrder, followsForm: true)
+        let effects: [Effect]
+        if let radius = previewedRadius(of: consoleOrder, in: form) {
+            effects = send(consoleOrder.confirmed(after: radius))
+        } else if SideEffects.areRuledOut(for: consoleOrder.operations) {
+            // Only another client's change of the same object could still make it harmful.
+            effects = send(
+                consoleOrder.confirmed(after: BlastRadius { _ in [] }, isCurrent: consoleOrder.baseline == nil))
+        } else {
+            effects = confirm(consoleOrder, followsForm: true)
+        }
         // An empty `effects` means that the console itself refused the change, for example because the endpoint is
         // locked again.
         let refusal = effects.isEmpty ? status?.text : nil

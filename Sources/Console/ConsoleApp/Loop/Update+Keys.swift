@@ -28,7 +28,7 @@ extension ConsoleState {
 
     /// Handles a key while a dialog is open. `action` is what the key would do without the dialog.
     private mutating func press(_ key: Key, in dialog: any Dialog, boundTo action: Action?) -> [Effect] {
-        let hasPages = dialog is ConfirmDialog || dialog is BulkDialog || dialog is Form
+        let hasPages = dialog is ConfirmDialog || dialog is Form
         if hasPages, key == .pageDown || key == .pageUp {
             dialogPage += key == .pageDown ? 1 : -1
             return []

@@ -56,7 +56,6 @@ extension ConsoleState {
         case .dialog(nil): closeDialog()
         case .form(let form): open(form)
         case .confirm(let consoleOrder): return confirm(consoleOrder)
-        case .confirmAll(let question): openBulkDialog(question)
         case .send(let consoleOrder): return send(consoleOrder)
         case .stop(let job): return [.stop(job)]
         case .show(let panel): return show(panel)

@@ -66,6 +66,7 @@ extension ConsoleState {
                 effects.append(.monitor(.purged(consoleOrder.target)))
             }
             effects += finishChange(consoleOrder, result)
+        case .surprised(let consoleOrder, let surprise): effects += askAgain(about: consoleOrder, surprise)
         case .verified(let consoleOrder, let isDone): effects += recordVerification(of: consoleOrder, isDone: isDone)
         case .news(let news): effects += apply(news)
         case .interrupted(let moves): status = .interrupted(moves)
@@ -178,7 +179,7 @@ extension ConsoleState {
         for panel in PanelID.inBackground { effects += afterEvent(in: panel) }
         effects += ringBell()
         showNextFollowUp()
-        effects += checkUnknownResults() + requestFormPreview() + requestBulkSideEffects()
+        effects += checkUnknownResults() + requestFormPreview()
         effects += refreshConfirmation()
         return effects
     }
@@ -195,24 +196,28 @@ extension ConsoleState {
 
     // MARK: Answers
 
+    /// Notes what a dialog needs to say how old the figures of a plan are.
+    func stamp(_ radius: inout BlastRadius) {
+        radius.readAt = now
+        radius.statisticsInterval = monitor.capabilities?.statisticsInterval ?? .zero
+    }
+
     /// Passes the blast radius of a change to the form or dialog that requested it with `ticket`.
     private mutating func receiveBlastRadius(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect]
     {
-        // The dialogs need these two values to say how old the figures are.
         let result = result.map { radius in
+
             var radius = radius
-            radius.readAt = now
-            radius.statisticsInterval = monitor.capabilities?.statisticsInterval ?? .zero
+            stamp(&radius)
             return radius
         }
         if formPreview?.ticket == ticket { formPreview?.lookup = .init(result) }
-        if var bulk = dialog as? BulkDialog, bulk.ticket == ticket {
-            bulk.lookup = .init(result)
-            dialog = bulk
-        }
+
         guard var confirmation = dialog as? ConfirmDialog, confirmation.ticket == ticket else { return [] }
         // After a form, the dialog opens only to look for side effects. If there are none, do not ask again.
-        if confirmation.isNeedless(after: result) { return send(confirmation.consoleOrder) }
+        if case .success(let radius) = result, confirmation.isNeedless(after: result) {
+            return send(confirmation.consoleOrder.confirmed(after: radius, isCurrent: true))
+        }
         confirmation.recordLookup(result)
         dialog = confirmation
         return []
@@ -231,12 +236,7 @@ extension ConsoleState {
         let effects = apply(consoleOrder.didEnd(self, result))
         finishForm(of: consoleOrder, result)
         guard case .success(let outcome) = result else { return effects }
-        if case .moved(let tally, _) = outcome {
-            // A purge or deletion that kept a copy may have done only part of its work.
-            followUpOnSuccess(of: consoleOrder.adjusted(to: tally))
-        } else {
-            followUpOnSuccess(of: consoleOrder)
-        }
+        followUpOnSuccess(of: consoleOrder.adjusted(to: outcome))
         return effects + [.monitor(.refresh)]
     }
 
@@ -246,6 +246,11 @@ extension ConsoleState {
     {
         let effects = apply(consoleOrder.didEnd(self, result))
         bulkRun?.record(result)
+        if case .success(let outcome) = result {
+            let step = consoleOrder.adjusted(to: outcome)
+            if let ref = step.removes { closeDetail(of: ref) }
+            if let undo = step.undo { bulkRun?.undos.append(undo) }
+        }
         // An undo that has been completed is no longer offered.
         if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.supersedes) }
         return effects + sendNextBulkChange()
@@ -254,11 +259,14 @@ extension ConsoleState {
     /// Follows up on a successful change: closes the object that it removed, and offers its undo.
     mutating func followUpOnSuccess(of consoleOrder: ConsoleOrder) {
         if let ref = consoleOrder.removes { closeDetail(of: ref) }
-        if let undo = consoleOrder.undo, !undo.steps.isEmpty {
-            undoable.append(undo)
-            let key = keyName(of: .undo)
-            status?.text += "; \(key) \(undo.hint)"
-        }
+        if let undo = consoleOrder.undo, !undo.steps.isEmpty { offer(undo) }
+    }
+
+    /// Makes an undo the next one, and adds its key to the status message.
+    mutating func offer(_ undo: Undo) {
+        undoable.append(undo)
+        let key = keyName(of: .undo)
+        status?.text += "; \(key) \(undo.hint)"
     }
 
     /// Closes the detail of an object that is gone.

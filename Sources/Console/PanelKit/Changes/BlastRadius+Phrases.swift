@@ -5,8 +5,6 @@ extension BlastRadius {
     /// The sentences of a confirmation, with their colours.
     package func phrases(at now: Duration) -> [Phrase] { coloured(sentences(at: now)) }
 
-    var warningPhrases: [Phrase] { coloured(sideEffectSentences) }
-
     /// Side effects are coloured as warnings only if they endanger messages.
     private func coloured(_ sentences: [String]) -> [Phrase] {
         let highlighted = Set(effects.endangersMessages ? sideEffectSentences : warnings + effects.planWarnings)

@@ -4,14 +4,16 @@ package import WarrenManagementModel
 import WarrenMonitor
 package import WarrenTerminal
 
-/// The dialog that confirms a change.
+/// The dialog that confirms a change of one object or many.
 ///
 /// The focus starts on Cancel, so the user confirms with `y`, or with Tab and then Enter. If many messages would be
-/// lost, the user must type the queue's name. Neither pasted text nor a repeat of the key that opened the dialog can
-/// confirm it (see `Duration.confirmDelay`).
+/// lost, the user must type the object's name, or the number of objects. Neither pasted text nor a repeat of the key
+/// that opened the dialog can confirm it (see `Duration.confirmDelay`).
 package struct ConfirmDialog: Sendable {
     /// The maximum age of the figures in the dialog. Once they are older, the object is read from the broker again.
     static let maxRadiusAge: Duration = .seconds(5)
+    /// How long a new plan must have been on the screen before it counts as seen.
+    package static let readingTime: Duration = .seconds(1)
 
     package enum Focus: Hashable, Sendable { case cancel, option(Int), name, confirm }
 
@@ -36,7 +38,13 @@ package struct ConfirmDialog: Sendable {
     }
 
     package private(set) var consoleOrder: ConsoleOrder
-    package let openedAt: Duration
+    /// Until this time, no key confirms.
+    private var armedAt: Duration
+    /// What has changed since the question was first asked; nil if nothing has.
+    package private(set) var notice: String?
+    /// The plan that the current one has replaced.
+    private var previousRadius: BlastRadius?
+    private var isSecondQuestion = false
     /// Matches the broker's answer about the blast radius to this dialog's latest request.
     package var ticket: Ticket
     package private(set) var lookup = Lookup.pending
@@ -59,8 +67,19 @@ package struct ConfirmDialog: Sendable {
     package init(_ consoleOrder: ConsoleOrder, followsForm: Bool = false, at now: Duration, ticket: Ticket) {
         self.followsForm = followsForm
         self.consoleOrder = consoleOrder
-        openedAt = now
+        armedAt = now + .confirmDelay
         self.ticket = ticket
+    }
+
+    /// Asks again about an order that the executor has not carried out. `radius` is its current plan.
+    package init(
+        askingAgain consoleOrder: ConsoleOrder, _ radius: BlastRadius, notice: String, at now: Duration, ticket: Ticket
+    ) {
+        self.init(consoleOrder, at: now, ticket: ticket)
+        recordLookup(.success(radius))
+        self.notice = notice
+        isSecondQuestion = true
+        armedAt = now + Self.readingTime
     }
 
     /// The switches that the dialog shows. Conditions, such as "only if it is empty", appear only once the broker is
@@ -80,9 +99,19 @@ package struct ConfirmDialog: Sendable {
         return options.firstIndex { !$0.isCondition }
     }
 
-    /// The change to send. It includes the steps that undo it, once those are known.
-    package var confirmed: ConsoleOrder {
-        if case .known(let radius) = lookup { consoleOrder.confirmed(after: radius) } else { consoleOrder }
+    /// The change to send, bound to the plan that the user has seen. If that was replaced a moment ago, the executor finds
+    /// the difference and asks again.
+    package func confirmed(at now: Duration) -> ConsoleOrder {
+        guard case .known(let radius) = lookup else { return consoleOrder }
+        let isUnseen = now - radius.readAt < Self.readingTime
+        return consoleOrder.confirmed(after: isUnseen ? previousRadius ?? radius : radius)
+    }
+
+    /// What the user must type if a key is not enough: the object's name, or the number of objects.
+    package var textToType: String {
+        if consoleOrder.isGroup { return "\(consoleOrder.steps.count)" }
+        // Control characters in a name cannot be typed.
+        return String(consoleOrder.target.name.unicodeScalars.filter { $0.properties.generalCategory != .control })
     }
 
     /// The controls that can currently have the focus, in tab order.
@@ -101,15 +130,7 @@ package struct ConfirmDialog: Sendable {
     /// Whether the blast radius is known and, if it is required, the object's name has been typed correctly.
     package var canConfirm: Bool {
         guard case .known = lookup else { return false }
-        // Ignore control characters in the queue's name, because they cannot be typed.
-        let name = String(consoleOrder.target.name.unicodeScalars.filter { $0.properties.generalCategory != .control })
-        return typingReason == nil || typedName.text == name
-    }
-
-    /// Whether the figures are too old to base a decision on, for example after the computer has slept. The user
-    /// cannot confirm until fresh figures have arrived.
-    private func isOutdated(at now: Duration) -> Bool {
-        if case .known(let radius) = lookup { now - radius.readAt > BlastRadius.maxAge } else { false }
+        return typingReason == nil || typedName.text == textToType
     }
 
     /// Whether the change can be sent without asking: the user has already submitted it in a form, and `result`, the
@@ -126,6 +147,10 @@ package struct ConfirmDialog: Sendable {
         isReadingAgain = false
         switch result {
         case .success(let radius):
+            if case .known(let previous) = lookup {
+                previousRadius = previous
+                if let change = radius.newConsequences(since: previous) { notice = "Meanwhile, \(change)." }
+            }
             lookup = .known(radius)
             // The conditions were hidden during the request, and now reappear above the option that the user toggled.
             // Keep the focus on that option, which is the last one.
@@ -179,7 +204,10 @@ package struct ConfirmDialog: Sendable {
     package mutating func press(_ key: Key, at now: Duration) -> Outcome {
         refusedPaste = false
         // The key that opened the dialog may still be repeating, so nothing confirms it during a short delay.
-        let isPastDelay = now - openedAt >= .confirmDelay
+        let isPastDelay = now >= armedAt
+        // The key that confirmed the first question is the one that confirms the second, so it must be released first.
+        let mayBeHeldDown = key == "y" || key == .enter
+        if isSecondQuestion, !isPastDelay, mayBeHeldDown { armedAt = max(armedAt, now + .confirmDelay) }
         switch (key, focus) {
         case (.escape, _), (.control("c"), _): return .cancelled
         case (.tab, _), (.down, _): moveFocus(by: 1)
@@ -187,9 +215,9 @@ package struct ConfirmDialog: Sendable {
         case (.enter, .cancel), (.enter, .confirm), (.enter, .name):
             guard isPastDelay else { return .stays }
             if focus == .cancel { return .cancelled }
-            return canConfirm && !isOutdated(at: now) ? .confirmed : .stays
+            return canConfirm ? .confirmed : .stays
         case ("y", _) where isConfirmedByY:
-            return isPastDelay && canConfirm && !isOutdated(at: now) ? .confirmed : .stays
+            return isPastDelay && canConfirm ? .confirmed : .stays
         case ("n", _) where isConfirmedByY: return .cancelled
         case (_, .name): typedName.handle(key)
         // The focus starts on Cancel even if the name is required, so typing a character moves it to the name field.
@@ -217,6 +245,8 @@ package struct ConfirmDialog: Sendable {
         if option.isCondition { return }
         // Any other option alters what the change does, so discard what was read and read the object again.
         lookup = .pending
+        previousRadius = nil
+        notice = nil
         typingReason = nil
         typedName = TextField()
         // Keep the focus on the toggled option. It becomes the first one, because `options` hides the conditions

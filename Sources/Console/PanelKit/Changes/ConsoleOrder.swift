@@ -31,8 +31,16 @@ package struct ConsoleOrder: Sendable {
     package var creates: ObjectRef?
     /// The object that no longer exists after the change. Its detail is closed.
     package var removes: ObjectRef?
-    /// How to undo it. The confirmation sets this from ``BlastRadius/undo``, because it depends on what was read.
+    /// How to undo it. It is set from the plan, because it depends on what was read.
     package var undo: Undo?
+    /// The orders of a group, which the console sends one after another; empty for any other order.
+    package private(set) var steps: [ConsoleOrder] = []
+    /// The undo that this group carries out, if it is one.
+    package private(set) var undoing: Undo?
+    /// Whether the order is for the marked rows, whose marks are cleared when it is sent.
+    package private(set) var isOfMarkedRows = false
+    /// A sentence for the confirmation about the marked rows that the order leaves out.
+    package var omission: String?
 
     package init(
         _ order: ChangeOrder, options: [Option] = [], resources: Set<Resource> = [],
@@ -85,12 +93,49 @@ package struct ConsoleOrder: Sendable {
         }
     }
 
-    /// The change to send once the user has confirmed `radius`, with the undo that was read.
-    package func confirmed(after radius: BlastRadius) -> ConsoleOrder {
-        var consoleOrder = self
-        consoleOrder.order = order.confirmed(after: radius)
-        consoleOrder.undo = radius.undo
-        return consoleOrder
+    /// The change to send once the user has confirmed `radius`, with the undo that was read. `isCurrent` says that the plan
+    /// was read just now, so that the executor need not check it.
+    package func confirmed(after radius: BlastRadius, isCurrent: Bool = false) -> ConsoleOrder {
+        var confirmed = self
+        confirmed.order = order.confirmed(after: radius, isCurrent: isCurrent)
+        confirmed.undo = radius.undos[order.target]
+        confirmed.steps = zip(steps, confirmed.order.steps).map { step, order in
+            var step = step
+            step.order = order
+            step.undo = radius.undos[order.target]
+            return step
+        }
+        return confirmed
+    }
+
+    /// The order to ask about again. Of a group, it has the steps that are left.
+    package func remainder(after surprise: Surprise) -> ConsoleOrder {
+        var rest = self
+        rest.order = surprise.order
+        rest.steps = steps.suffix(surprise.order.steps.count)
+        // Toggling an option would bring back the steps that are done.
+        if rest.steps.count < steps.count { rest.options = [] }
+        return rest
+    }
+
+    /// One order for all marked rows. `summary` and `lines` describe several; a single order describes itself.
+    package static func all(_ steps: [ConsoleOrder], summary: [String] = [], lines: [String] = []) -> ConsoleOrder {
+        var order =
+            steps.count == 1
+            ? steps[0] : ConsoleOrder(.all(steps.map(\.order), summary: summary, lines: lines), steps: steps)
+        order.isOfMarkedRows = true
+        return order
+    }
+
+    /// The group that carries out an undo. `steps` are its steps as the console sends them.
+    package init(_ undo: Undo, steps: [ConsoleOrder]) {
+        self.init(undo.order, steps: steps)
+        undoing = undo
+    }
+
+    private init(_ group: ChangeOrder, steps: [ConsoleOrder]) {
+        self.init(group, refusal: { state in steps.lazy.compactMap { $0.refusal(state) }.first })
+        self.steps = steps
     }
 }
 
@@ -108,5 +153,14 @@ extension ConsoleOrder {
         var consoleOrder = self
         consoleOrder.hasPreview = true
         return consoleOrder
+    }
+}
+
+extension ConsoleOrder {
+    /// The same change, made by a form that began with `baseline`.
+    package func replacing(_ baseline: Baseline) -> ConsoleOrder {
+        var change = self
+        change.order.baseline = baseline
+        return change
     }
 }

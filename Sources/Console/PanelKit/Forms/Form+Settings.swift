@@ -2,7 +2,7 @@ import WarrenBasics
 package import WarrenChanges
 package import WarrenConsoleKit
 import WarrenDiagnosis
-package import WarrenManagementModel
+import WarrenManagementModel
 import WarrenMonitor
 
 // What the panels of users, permissions, vhosts, parameters and definitions share.

@@ -62,6 +62,8 @@ package struct Definition: Hashable, Sendable {
     /// The values by which two versions of the item are compared. A field that has its default value is left out.
     package var fields: [String: JSONValue]
     package var content: Content
+    /// Whether it is a binding whose key is a weight.
+    var hasWeight = false
 
     package init(_ id: ID, _ fields: [String: JSONValue?], _ content: Content) {
         self.id = id
@@ -72,7 +74,7 @@ package struct Definition: Hashable, Sendable {
     package var title: String {
         switch content {
         case .binding(let binding):
-            let key = binding.routingKey.isEmpty ? "" : " key \(binding.routingKey)"
+            let key = binding.routingKey.isEmpty ? "" : " \(hasWeight ? "weight" : "key") \(binding.routingKey)"
             let arguments = binding.arguments.isEmpty ? "" : " \(JSONValue.object(binding.arguments).hidingPasswords)"
             let kind = binding.destinationType == .exchange ? "exchange " : ""
             return "\(binding.source) → \(kind)\(binding.destination)\(key)\(arguments)"

@@ -1,5 +1,6 @@
 import WarrenBasics
 package import WarrenManagementModel
+import WarrenTopology
 
 /// The differences between a broker and a source of definitions. An import sends these differences and nothing else.
 package struct DefinitionsComparison: Hashable, Sendable {
@@ -89,6 +90,13 @@ package struct DefinitionsComparison: Hashable, Sendable {
             var old = brokerItems[id]
             var new = sourceItems[id]
             adjustForImport(&old, &new, after: sentItems)
+            if case .binding(let binding)? = (new ?? old)?.content {
+                let exchange = Definition.ID(.exchange, id.vhost, binding.source)
+                let type = (brokerItems[exchange] ?? sourceItems[exchange])?.fields["type"]?.stringValue
+                let hasWeight = type.flatMap { PluginExchange.byType[$0] }?.hasWeights == true
+                old?.hasWeight = hasWeight
+                new?.hasWeight = hasWeight
+            }
             guard var difference = Difference(here: old, source: new) else {
                 // The two sides have the same item.
                 equalCount += 1
@@ -175,6 +183,10 @@ package struct DefinitionsComparison: Hashable, Sendable {
         if id.kind == .vhost || id.kind == .user, name?.urlProblem != nil {
             return "the management API cannot address this name"
         }
+        // Without its `apply-to`, a policy would apply to everything.
+        if id.kind == .policy, let name, let key = request.source.unknownKeys.byPolicy[name] {
+            return "its key '\(key)' is unknown; the keys are \(UnknownKeys.ofPolicy.joined(separator: ", "))"
+        }
         if let reason = missingSupport(for: item) { return "\(broker.productTitle) \(reason)" }
         let missingID = prerequisites(of: item).first { brokerItems[$0] == nil && sentItems[$0] == nil }
         guard let missingID else { return nil }
@@ -249,6 +261,10 @@ package struct DefinitionsComparison: Hashable, Sendable {
     /// What was not compared, in whole sentences.
     package var notes: [String] {
         var notes: [String] = []
+        let unknownKeys = request.source.unknownKeys.paths
+        if !unknownKeys.isEmpty {
+            notes.append("These keys of the file are unknown, and are not imported: \(Figures.some(unknownKeys)).")
+        }
         if !saltedUsers.isEmpty {
             notes.append(
                 "Hashes are salted, so passwords are not compared; an import keeps the passwords of \(Figures.some(saltedUsers))."

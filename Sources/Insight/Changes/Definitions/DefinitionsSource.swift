@@ -6,6 +6,9 @@ import WarrenMonitor
 
 /// The definitions of a broker or of a file: one side of a comparison.
 package struct DefinitionsSource: Hashable, Sendable {
+    /// Loads a file, or exports another broker.
+    package typealias Read = @Sendable (any BrokerClients) async throws(EndpointError) -> DefinitionsSource
+
     /// The maximum size of a file in bytes, which equals the limit for a broker's reply.
     static let maxFileSize = 64 << 20
 
@@ -15,6 +18,7 @@ package struct DefinitionsSource: Hashable, Sendable {
     package internal(set) var definitions: BrokerDefinitions
     /// Users that the broker has but does not export: those of Warren's option `--user`.
     var unexportedUsers: [String] = []
+    var unknownKeys = UnknownKeys()
 
     /// A copy without the keys that mirror classic queues, which RabbitMQ 4 refuses. A policy with no other key is left
     /// out.
@@ -135,9 +139,11 @@ package struct DefinitionsSource: Hashable, Sendable {
         guard status.st_mode & S_IFMT == S_IFREG else { throw failure("is not a regular file") }
         guard status.st_size <= maxFileSize else { throw failure("is larger than \(Figures.bytes(maxFileSize))") }
         let definitions: BrokerDefinitions
+        let unknownKeys: UnknownKeys
         do {
-            definitions = try JSONDecoder().decode(
-                BrokerDefinitions.self, from: Data(contentsOf: URL(filePath: expanded(path))))
+            let data = try Data(contentsOf: URL(filePath: expanded(path)))
+            definitions = try JSONDecoder().decode(BrokerDefinitions.self, from: data)
+            unknownKeys = UnknownKeys(in: try JSONDecoder().decode([String: JSONValue].self, from: data))
         } catch let error as DecodingError {
             throw failure(error.withoutValues)
         } catch {
@@ -148,7 +154,7 @@ package struct DefinitionsSource: Hashable, Sendable {
         withoutVersion.rabbitVersion = nil
         let hasAnyList = withoutVersion != BrokerDefinitions()
         guard hasAnyList else { throw failure("has no list of queues, users or other definitions") }
-        return DefinitionsSource(name: path, definitions: definitions)
+        return DefinitionsSource(name: path, definitions: definitions, unknownKeys: unknownKeys)
     }
 
     /// The contents of a definitions file.

@@ -1,12 +1,10 @@
 import WarrenBasics
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// What a change would affect, read from the broker shortly before the user confirms it.
 package struct BlastRadius: Sendable {
     /// The maximum number of messages that a change may destroy without the user having to type the queue's name.
     package static let typedNameLimit = 10_000
-    /// A change cannot be confirmed with figures older than this, because a queue may have filled up since.
-    package static let maxAge: Duration = .seconds(60)
 
     /// How many messages the change destroys; nil if the broker does not provide the number.
     package var lostMessages: Int?
@@ -14,8 +12,12 @@ package struct BlastRadius: Sendable {
     package var needsTypedName: Bool
     /// Whether the broker supports conditions, such as "only if it is empty", for this object.
     package var allowsOptions: Bool
-    /// How to undo the change; nil if that is not possible.
-    package var undo: Undo?
+    /// How to undo the change of each object, where that is possible.
+    package var undos: [ObjectID: Undo] = [:]
+    /// One line for each object of a group.
+    package var objects: [String] = []
+    /// The harm to the order's own targets; see ``consequences``.
+    var ownConsequences: [Consequence: Consequence.Extent] = [:]
     /// What the change does to other objects and their messages.
     package var effects: SideEffects
     /// What may be lost, delayed or duplicated, in whole sentences.
@@ -32,14 +34,14 @@ package struct BlastRadius: Sendable {
     package let describe: @Sendable (_ age: String) -> [String]
 
     package init(
-        lostMessages: Int? = 0, needsTypedName: Bool = false, allowsOptions: Bool = false, undo: Undo? = nil,
+        lostMessages: Int? = 0, needsTypedName: Bool = false, allowsOptions: Bool = false,
         effects: SideEffects = SideEffects.empty, warnings: [String] = [], readAt: Duration = .zero,
         statisticsInterval: Duration = .zero, describe: @escaping @Sendable (_ age: String) -> [String]
     ) {
         self.lostMessages = lostMessages
         self.needsTypedName = needsTypedName
         self.allowsOptions = allowsOptions
-        self.undo = undo
+
         self.effects = effects
         self.warnings = warnings
         self.readAt = readAt
@@ -72,14 +74,5 @@ package struct BlastRadius: Sendable {
         guard let lostMessages else { return nil }
         let totalLost = [lostMessages, effects.lostMessages].saturatedSum
         return totalLost > Self.typedNameLimit
-    }
-}
-
-extension BlastRadius {
-    /// Warns that a purge or deletion also destroys delayed messages and dead letters; empty if `count` is 0. For a
-    /// purge it says "may", because RabbitMQ 4.3.6 purges dead letters but 3.10.8 does not.
-    package static func sentences(heldBack count: Int, isPurge: Bool = false) -> [String] {
-        let verb = isPurge ? "May also delete" : "Also deleted"
-        return count > 0 ? ["\(verb): \(count.counting("message")) delayed for a retry or kept as dead letters."] : []
     }
 }

@@ -20,6 +20,11 @@ extension BrokerClients {
         return try await mover.move(order, at: endpoint) { reportProgress(order, $0) }
     }
 
+    /// The length of a queue at this moment; nil if it cannot be asked over AMQP.
+    func length(of queue: QueueID) async -> QueueLength? {
+        await (mover as? any QueuePurging)?.lengths(of: [queue], at: endpoint)[queue]
+    }
+
     /// Casts the endpoint to the protocol of an optional feature.
     ///
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the endpoint does not support the feature.

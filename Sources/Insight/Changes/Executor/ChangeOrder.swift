@@ -5,7 +5,7 @@ package import WarrenMonitor
 /// out, whether it comes from a key or from a command.
 package struct ChangeOrder: Sendable {
     /// The verb and the names that describe the change on the screen and in the action log.
-    package let words: Words
+    package internal(set) var words: Words
     /// The object that is changed. Its vhost is empty if it belongs to none, such as a connection.
     package let target: ObjectID
     /// The operations that it consists of, from which its ``SideEffects`` are computed. Empty only if it does not
@@ -23,9 +23,9 @@ package struct ChangeOrder: Sendable {
     package var readBlastRadius: Describe
     /// Sends the change to the broker, and waits for the result.
     package var perform: Work
-    /// Runs instead of ``perform`` if the user has agreed to give up a safeguard against losing messages (see
-    /// ``SideEffects/needsOwnConfirmation``).
-    package var performAtOwnRisk: Work?
+    /// Returns the work to do in place of ``perform`` after a plan was confirmed, such as a deletion that is bound to
+    /// what the plan said.
+    var performAsConfirmed: (@Sendable (BlastRadius) -> Work)?
     /// What to look for on the broker, if the change gets no response, to find out whether it was made. Nil if the
     /// broker's state cannot show that.
     package var evidence: Evidence?
@@ -35,6 +35,18 @@ package struct ChangeOrder: Sendable {
     package var usesAMQP: Bool
     /// What the user's permissions must allow, by the name of each queue or exchange in the target's vhost.
     package var permissions: [(name: String, operation: ObjectRights.Operation)] = []
+    /// What the order replaces, if it comes from a form.
+    package var baseline: Baseline?
+    /// The file that keeps the messages of a purge or a deletion.
+    var copy: QueueCopy?
+    var group: Group?
+
+    /// What was confirmed, and this order's place among its steps; nil if the executor has nothing to compare with.
+    private(set) var approval: (plan: Approval, position: Int)?
+    /// False once the user has been asked again because a count had grown.
+    var mayAskAboutGrowth = true
+    /// False for a group whose later steps are planned differently once the first is done.
+    var checksEveryStep = true
 
     init(
         words: Words, target: ObjectID, operations: [BrokerOperation], kind: Kind = .other,
@@ -56,12 +68,12 @@ package struct ChangeOrder: Sendable {
         self.usesAMQP = usesAMQP
     }
 
-    package typealias Describe = @Sendable (any Inspecting, SideEffects) async throws(EndpointError) -> BlastRadius
+    package typealias Describe = @Sendable (PlanSource, SideEffects) async throws(EndpointError) -> BlastRadius
     package typealias Work = @Sendable (any BrokerClients) async throws(EndpointError) -> OrderResult
 
-    /// Marks purges and queue conversions, because the console has to recognise them however they are carried out. For
-    /// example, a purge that keeps a copy is carried out as a move.
-    package enum Kind: Sendable { case purge, conversion, other }
+    /// Marks the orders that must be recognised however they are carried out. For example, a purge that keeps a copy is
+    /// carried out as a move.
+    package enum Kind: Sendable { case purge, deletion, conversion, other }
 
     /// How a change is described to the user.
     package struct Words: Hashable, Sendable {
@@ -75,6 +87,8 @@ package struct ChangeOrder: Sendable {
         package let title: String
         /// The label of the button that confirms it; nil for the verb.
         package var button: String?
+        /// The title of the confirmation; nil for the verb and the noun.
+        package var question: String?
         /// Whether the target is a queue.
         package private(set) var isAboutQueue = false
 
@@ -96,21 +110,32 @@ package struct ChangeOrder: Sendable {
     /// The verb and its object, such as "purge orders".
     package var title: String { "\(words.verb) \(words.title)" }
 
-    /// The order to carry out once the user has confirmed `radius`. If that gives up a safeguard, the order runs
-    /// ``performAtOwnRisk`` instead of ``perform``.
-    package func confirmed(after radius: BlastRadius) -> ChangeOrder {
+    /// The order to carry out once the user has confirmed `radius`. The executor first compares the broker with that plan,
+    /// unless `isCurrent` says that it was read just now.
+    package func confirmed(after radius: BlastRadius, isCurrent: Bool = false) -> ChangeOrder {
+        let approval = isCurrent ? nil : Approval(of: self, after: radius)
+        func approved(_ step: ChangeOrder, at position: Int) -> ChangeOrder {
+            var step = step
+            step.perform = step.performAsConfirmed?(radius) ?? step.perform
+            step.approval = approval.map { ($0, position) }
+            return step
+        }
+        guard isGroup else { return approved(self, at: 0) }
         var order = self
-        if radius.effects.needsOwnConfirmation { order.perform = performAtOwnRisk ?? perform }
+        order.group?.steps = steps.enumerated().map { approved($1, at: $0) }
         return order
     }
 
     /// Reads everything that a confirmation shows: the blast radius, with the side effects on other objects. The user
     /// must type the name if the change gives up a safeguard or destroys an unknown number of messages.
-    package func readConsequences(_ endpoint: any Inspecting) async -> Result<BlastRadius, EndpointError> {
+    package func readConsequences(_ source: PlanSource) async -> Result<BlastRadius, EndpointError> {
         do throws(EndpointError) {
-            let effects = try await SideEffects.read(operations, at: endpoint)
-            var radius = try await readBlastRadius(endpoint, effects)
+            let effects = try await SideEffects.read(operations, at: source.endpoint)
+            var radius = try await readBlastRadius(source, effects)
             radius.effects = effects
+            if let warning = try await baseline?.warning(at: source.endpoint, about: words.noun) {
+                radius.warnings.insert(warning, at: 0)
+            }
             if effects.needsOwnConfirmation || effects.losesUncountedMessages { radius.needsTypedName = true }
             return .success(radius)
         } catch {

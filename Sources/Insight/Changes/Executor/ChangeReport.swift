@@ -66,6 +66,6 @@ extension ChangeOrder {
 
     /// A deletion that keeps a copy first moves the messages, and deletes the queue only if that succeeds.
     private func hasDeletedQueue(after tally: MoveTally) -> Bool {
-        tally.problem == nil && operations.contains { if case .deleteQueue = $0 { true } else { false } }
+        tally.problem == nil && kind == .deletion
     }
 }

@@ -65,7 +65,7 @@ extension ChangeOrder {
         case .vhost(let name): return try await endpoint.vhosts().contains { $0.name.exact == name.exact }
         case .targetIsGone:
             // This throws `notFound` if the object is gone, which `isDone(at:)` treats as success.
-            _ = try await readBlastRadius(endpoint, .empty)
+            _ = try await readBlastRadius(PlanSource(endpoint), .empty)
             return false
         }
     }

@@ -9,6 +9,7 @@ import WarrenMonitor
 /// let order = ChangeOrder.purgeQueue(id)
 /// let radius = try await executor.plan(order)  // A dry run ends here.
 /// let outcome = await executor.carryOut(order.confirmed(after: radius))
+/// if let surprise = outcome.surprise { … }  // Nothing was sent. Ask again about `surprise.order`.
 /// ```
 package struct Executor: Sendable {
     /// Says why an order must wait for the majority of the cluster; nil if it need not.
@@ -18,6 +19,10 @@ package struct Executor: Sendable {
         package let result: Result<OrderResult, EndpointError>
         /// Why the result is missing from the action log. The change itself is not affected.
         package var logFailure: EndpointError?
+        /// Set if nothing was sent because the broker no longer fits the confirmed plan.
+        package var surprise: Surprise?
+        /// How to undo the order, as read in the last check; nil if there was no check, or is no way.
+        package var undo: Undo?
     }
 
     package let clients: any BrokerClients
@@ -44,7 +49,7 @@ package struct Executor: Sendable {
     /// - Throws: The error that the order would meet, as far as that can be known beforehand.
     package func plan(_ order: ChangeOrder) async throws(EndpointError) -> BlastRadius {
         try await checkReadiness(for: order)
-        var radius = try await order.readConsequences(clients.endpoint).get()
+        var radius = try await order.readConsequences(PlanSource(clients.endpoint)).get()
         if order.usesAMQP, order.kind != .other { try await (clients.mover as? any QueuePurging)?.requireAddress() }
         radius.arePermissionsUnknown = try await !checkPermissions(for: order)
         return radius
@@ -63,22 +68,35 @@ package struct Executor: Sendable {
     }
 
     /// Logs an order, carries it out and logs its result. Nothing is sent if the broker is locked, if it lacks a
-    /// majority that the order needs, or if the first line cannot be logged. No order is sent twice.
+    /// majority that the order needs, if it no longer fits the confirmed plan, or if the first line cannot be logged. No
+    /// order is sent twice.
     package func carryOut(_ order: ChangeOrder) async -> Outcome {
-        var record = ActionRecord(order, endpoint: clients.endpoint.address, time: Date())
+        var record: ActionRecord
         do throws(EndpointError) {
             if let lockRefusal, !order.onlyReads { throw .notPermitted(reason: lockRefusal) }
             try await checkMajority(for: order)
+            if let surprise = try await check(order) {
+                return Outcome(result: .failure(surprise.error), surprise: surprise)
+            }
+            record = ActionRecord(order, endpoint: clients.endpoint.address, time: Date())
             try log.append(record)
         } catch {
             // A check that timed out must not look like a change whose result is unknown.
             return Outcome(
                 result: .failure(error.leavesResultUnknown ? .notBegun("the change", reason: error.message) : error))
         }
-        var outcome = Outcome(result: await order.run(clients))
+
+        var outcome = Outcome(result: await order.run(clients), undo: order.approval?.plan.undo(for: order.target))
         record.end(with: outcome.result, at: Date())
         do { try log.append(record) } catch { outcome.logFailure = error }
         return outcome
+    }
+
+    /// Compares the broker with the plan that was confirmed. ``carryOut(_:)`` does that itself, so this is for a caller
+    /// that must read messages before it can name its order.
+    package func check(_ order: ChangeOrder) async throws(EndpointError) -> Surprise? {
+        guard let (plan, position) = order.approval else { return nil }
+        return try await plan.check(from: position, at: PlanSource(checking: clients))
     }
 
     private func checkMajority(for order: ChangeOrder) async throws(EndpointError) {

@@ -1,5 +1,6 @@
 import WarrenBasics
 package import WarrenManagementModel
+import WarrenTopology
 
 extension ChangeOrder {
     package static func bind(_ binding: BindingInfo) -> ChangeOrder {
@@ -18,13 +19,14 @@ extension ChangeOrder {
             words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
             target: binding.destinationID, operations: [.unbind(binding)],
             logged: binding.logged,
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                guard try await endpoint.bindings(.fromExchange(binding.sourceID)).contains(binding) else {
+            readBlastRadius: { source, _ throws(EndpointError) in
+                guard try await source.endpoint.bindings(.fromExchange(binding.sourceID)).contains(binding) else {
                     throw .notFound("the binding from '\(binding.source)' to '\(binding.destination)'")
                 }
-                return BlastRadius { _ in
-                    [binding.removalSentence]
-                }
+                let page = try await source.endpoint.exchanges(
+                    ListRequest(nameFilter: binding.source, vhost: binding.vhost))
+                let type = page.items.first { $0.id == binding.sourceID }?.type
+                return BlastRadius { _ in [binding.removalSentence(type.flatMap { PluginExchange.byType[$0] })] }
             },
             perform: { clients throws(EndpointError) in
                 try await clients.endpoint.unbind(binding)
@@ -34,7 +36,7 @@ extension ChangeOrder {
 }
 
 extension BindingInfo {
-    fileprivate var title: String { "\(source) → \(destination)" }
+    var title: String { "\(source) → \(destination)" }
 
     fileprivate var logged: [String: JSONValue] {
         [
@@ -44,7 +46,12 @@ extension BindingInfo {
     }
 
     /// Tells the user which messages are no longer routed once this binding is removed.
-    fileprivate var removalSentence: String {
+    fileprivate func removalSentence(_ plugin: PluginExchange?) -> String {
+        // None of the known plugins compares the key of a binding with that of a message.
+        if let plugin {
+            let weight = plugin.hasWeights ? " (weight \(routingKey))" : ""
+            return "\(destination) no longer gets messages from \(source) through this binding\(weight)."
+        }
         let key = routingKey.isEmpty ? "without a key" : "with key \(routingKey)"
         let pairs = arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         let argumentsClause = pairs.isEmpty ? "" : " and \(pairs.joined(separator: " "))"

@@ -10,8 +10,8 @@ extension ChangeOrder {
             words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: client ?? name),
             target: ObjectID(vhost: "", name: name), operations: [.closeConnection(name)],
             logged: ["reason": .string(reason)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let page = try await endpoint.connections(ListRequest(nameFilter: name))
+            readBlastRadius: { source, _ throws(EndpointError) in
+                let page = try await source.endpoint.connections(ListRequest(nameFilter: name))
                 guard let connection = page.items.first(where: { $0.name == name }) else {
                     throw .notFound("connection '\(name)'")
                 }

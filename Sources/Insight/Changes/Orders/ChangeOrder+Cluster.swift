@@ -48,8 +48,8 @@ extension ChangeOrder {
     package static let rebalance = ChangeOrder(
         words: Words(verb: "spread", inProgress: "Spreading", noun: "leaders", title: "the leaders of quorum queues"),
         target: ObjectID(vhost: "", name: "the leaders of quorum queues"), operations: [.moveLeaders],
-        readBlastRadius: { endpoint, _ throws(EndpointError) in
-            .rebalancing(try await ClusterSnapshot.readLeaders(endpoint))
+        readBlastRadius: { source, _ throws(EndpointError) in
+            .rebalancing(try await ClusterSnapshot.readLeaders(source.endpoint))
         },
         perform: { clients throws(EndpointError) in
             try await clients.endpoint(as: (any ReplicaInspecting).self).rebalanceLeaders()
@@ -61,8 +61,8 @@ extension ChangeOrder {
         ChangeOrder(
             words: fault.words, target: ObjectID(vhost: "", name: fault.words.title), operations: [.injectFault],
             logged: fault.logged,
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                .injecting(fault, try await ClusterSnapshot.read(endpoint, for: fault))
+            readBlastRadius: { source, _ throws(EndpointError) in
+                .injecting(fault, try await ClusterSnapshot.read(source.endpoint, for: fault))
             },
             perform: { clients throws(EndpointError) in
                 try await clients.endpoint(as: (any FaultInjecting).self).inject(fault)

@@ -44,8 +44,8 @@ extension NewQueue {
             // Dead-lettering requires the permissions to read the queue and to write to the exchange.
             order.permissions += [(deadLetters.id.name, .declare), (id.name, .consume), ("", .publish)]
         }
-        order.readBlastRadius = { endpoint, effects throws(EndpointError) in
-            let created = try await missingQueues(at: endpoint).reversed().compactMap {
+        order.readBlastRadius = { source, effects throws(EndpointError) in
+            let created = try await missingQueues(at: source.endpoint).reversed().compactMap {
                 $0.id == id ? queueSentence : deadLetterSentence
             }
             let summary = created.isEmpty ? "Nothing needs to be declared." : created.joined(separator: " ")

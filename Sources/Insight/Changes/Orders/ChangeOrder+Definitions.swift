@@ -1,5 +1,5 @@
 import WarrenBasics
-package import WarrenManagementModel
+import WarrenManagementModel
 
 extension ChangeOrder {
     /// Imports the differences in `comparison`, but fails if the broker has changed since they were found. After the
@@ -58,7 +58,7 @@ extension ChangeOrder {
     ///   - read: Reads the source, which is a file or another broker.
     package static func compare(
         with name: String, vhost: String?, takesPasswords: Bool, stripsMirroring: Bool = false,
-        read: @escaping @Sendable (any BrokerClients) async throws(EndpointError) -> DefinitionsSource
+        read: @escaping DefinitionsSource.Read
     ) -> ChangeOrder {
         ChangeOrder(
             words: Words(verb: "compare with", inProgress: "Comparing with", noun: "definitions", title: name),

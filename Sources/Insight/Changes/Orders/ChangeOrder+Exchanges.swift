@@ -21,8 +21,8 @@ extension ChangeOrder {
         ChangeOrder(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "exchange", title: id.name),
             target: id, operations: [.deleteExchange(id)],
-            readBlastRadius: { endpoint, effects throws(EndpointError) in
-                let page = try await endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
+            readBlastRadius: { source, effects throws(EndpointError) in
+                let page = try await source.endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
                 let exchange = page.items.first { $0.id == id }
                 // The filter also matches longer names, so the exchange may exist on a later page.
                 let hasAllMatches = page.items.count >= page.filteredCount

@@ -1,7 +1,7 @@
 import Foundation
 import WarrenBasics
-internal import WarrenConfig
-package import WarrenManagementModel
+import WarrenConfig
+import WarrenManagementModel
 package import WarrenMessagesModel
 
 extension ChangeOrder {
@@ -25,8 +25,8 @@ extension ChangeOrder {
         return ChangeOrder(
             words: Words(verb: "empty", inProgress: "Emptying", queue: queue.name, button: "Remove"),
             target: queue, operations: [.move(order)], logged: order.logged, request: order,
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let neededText = Figures.bytes(try await checkConsumersAndSpace(endpoint))
+            readBlastRadius: { source, _ throws(EndpointError) in
+                let neededText = Figures.bytes(try await checkConsumersAndSpace(source.endpoint))
                 let freeText = Figures.bytes(DiskSpace(at: copy.path)?.freeBytes)
                 return BlastRadius(needsTypedName: true) { _ in
                     [
@@ -75,9 +75,10 @@ extension ChangeOrder {
         guard let order = request as? MoveOrder else { return self }
         let trackedFile = notes.map { RestoreFile(path: path, notes: $0) }
         var restore = self
-        restore.readBlastRadius = { endpoint, effects throws(EndpointError) in
-            var radius = try await readBlastRadius(endpoint, effects)
-            radius.warnings += trackedFile.map { RestoreNotes.warnings(about: $0, order, on: endpoint.address) } ?? []
+        restore.readBlastRadius = { source, effects throws(EndpointError) in
+            var radius = try await readBlastRadius(source, effects)
+            radius.warnings +=
+                trackedFile.map { RestoreNotes.warnings(about: $0, order, on: source.endpoint.address) } ?? []
             return radius
         }
         restore.perform = { clients throws(EndpointError) in

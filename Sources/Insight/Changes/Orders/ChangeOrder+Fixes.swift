@@ -18,8 +18,8 @@ extension ChangeOrder {
                 title: title),
             target: target, operations: steps.map(\.operation),
             logged: ["rule": .string(rule), "changes": .array(steps.map { .string($0.sentence) })],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                try await requireUpToDate(endpoint)
+            readBlastRadius: { source, _ throws(EndpointError) in
+                try await requireUpToDate(source.endpoint)
                 return BlastRadius { _ in [steps.map(\.sentence).joined(separator: " ")] }
             },
             perform: { clients throws(EndpointError) in
@@ -35,13 +35,13 @@ extension ChangeOrder {
         ChangeOrder(
             words: Words(verb: "enable", inProgress: "Enabling", noun: "feature flag", title: name),
             target: ObjectID(vhost: "", name: name), operations: [.enableFeatureFlag],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let flags = try await (endpoint as? any FeatureInspecting)?.featureFlags()
+            readBlastRadius: { source, _ throws(EndpointError) in
+                let flags = try await (source.endpoint as? any FeatureInspecting)?.featureFlags()
                 guard let flag = flags?.first(where: { $0.name == name }) else {
                     throw .notFound("feature flag '\(name)'")
                 }
                 if let reason = flag.enableRefusal { throw .notBegun("enabling", reason: reason) }
-                try await requireOneRelease(at: endpoint)
+                try await requireOneRelease(at: source.endpoint)
                 // The rules are RabbitMQ's (https://www.rabbitmq.com/docs/feature-flags).
                 return BlastRadius { _ in
                     [

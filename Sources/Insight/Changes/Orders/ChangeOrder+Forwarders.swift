@@ -1,14 +1,14 @@
 import WarrenBasics
 package import WarrenManagementModel
-internal import WarrenTopology
+import WarrenTopology
 
 extension ChangeOrder {
     package static func restartShovel(_ id: ObjectID) -> ChangeOrder {
         ChangeOrder(
             words: Words(verb: "restart", inProgress: "Restarting", noun: "shovel", title: id.name),
             target: id, operations: [.restartShovel(id)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                guard let shovel = try await endpoint.forwarding().shovels().first(where: { $0.id == id }) else {
+            readBlastRadius: { source, _ throws(EndpointError) in
+                guard let shovel = try await source.endpoint.forwarding().shovels().first(where: { $0.id == id }) else {
                     throw .notFound("shovel '\(id.name)' in vhost '\(id.vhost)'")
                 }
                 if let reason = shovel.restartRefusal { throw .notBegun("the restart", reason: reason) }
@@ -30,8 +30,8 @@ extension ChangeOrder {
         return ChangeOrder(
             words: Words(verb: "restart", inProgress: "Restarting", noun: "federation link", title: id.name),
             target: id, operations: [.restartLink(id)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let link = try await readLink(endpoint)
+            readBlastRadius: { source, _ throws(EndpointError) in
+                let link = try await readLink(source.endpoint)
                 return BlastRadius { age in
                     [
                         "Its state is \(link.status ?? "unknown") (\(age)). It reconnects to \(link.upstreamTitle)."

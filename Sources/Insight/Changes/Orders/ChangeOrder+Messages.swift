@@ -4,8 +4,11 @@ package import WarrenMessagesModel
 import WarrenMonitor
 
 extension ChangeOrder {
-    /// Moves, copies, saves, restores or drops messages. `summary` replaces the first sentence of the confirmation.
-    package static func move(_ order: MoveOrder, summary: String? = nil) -> ChangeOrder {
+    /// Moves, copies, saves, restores or drops messages. `summary` replaces the first sentence of the confirmation. With
+    /// `otherVhost`, the caller must replace ``perform``.
+    package static func move(_ order: MoveOrder, to otherVhost: OtherVhost? = nil, summary: String? = nil)
+        -> ChangeOrder
+    {
         let (verb, inProgress) = order.verbs
         let usesAMQP = order.source == .queue || order.publishes
         return ChangeOrder(
@@ -13,7 +16,7 @@ extension ChangeOrder {
                 verb: verb, inProgress: inProgress.capitalizedFirst,
                 queue: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
                 button: order.target == .nowhere ? "Drop" : "Start"),
-            target: order.from, operations: [.move(order)], logged: order.logged, request: order,
+            target: order.from, operations: [.move(order, to: otherVhost)], logged: order.logged, request: order,
             readBlastRadius: { _, effects in BlastRadius { _ in [summary ?? order.summary] + effects.planDetails } },
             perform: { clients throws(EndpointError) in .moved(try await clients.move(order), by: order) },
             // Reading a queue delivers its messages, so even a copy from a queue counts as a change.
@@ -32,7 +35,9 @@ extension ChangeOrder {
         // If the user accepts the risk, the conversion may also give messages another exchange or routing key.
         var riskyOrder = order
         riskyOrder.allowsReaddressing = true
-        conversion.performAtOwnRisk = conversionWork(riskyOrder)
+        conversion.performAsConfirmed = { [riskyOrder] in
+            conversionWork($0.effects.needsOwnConfirmation ? riskyOrder : order)
+        }
         return conversion
     }
 
@@ -44,5 +49,14 @@ extension ChangeOrder {
             return .converted(
                 try await Conversion.run(order, at: clients.endpoint, by: mover) { clients.reportProgress($0, $1) })
         }
+    }
+}
+
+extension BlastRadius {
+    /// The plan of ``ChangeOrder/move(_:to:summary:)``, for a caller that has read it already.
+    package init(_ plan: MovePlan) {
+        var effects = SideEffects.empty
+        effects.add(plan)
+        self.init(effects: effects) { [effects] _ in [plan.order.summary] + effects.planDetails }
     }
 }

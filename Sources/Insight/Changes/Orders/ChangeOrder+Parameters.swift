@@ -47,8 +47,8 @@ extension ChangeOrder {
             target: parameter.id,
             operations: [.clearParameter(parameter.id, component: parameter.component)],
             logged: ["component": .string(parameter.component)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                try await blastRadius(ofClearing: parameter, at: endpoint)
+            readBlastRadius: { source, _ throws(EndpointError) in
+                try await blastRadius(ofClearing: parameter, at: source.endpoint)
             },
             perform: { clients throws(EndpointError) in
                 let endpoint = try clients.endpoint.configuring

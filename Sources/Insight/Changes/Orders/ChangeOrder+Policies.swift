@@ -27,8 +27,8 @@ extension ChangeOrder {
         ChangeOrder(
             words: Words(verb: "clear", inProgress: "Clearing", noun: "policy", title: id.name),
             target: id, operations: [.clearPolicy(id, isOperator: false)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                try await .clearing(policy: id, isOperator: false, at: endpoint)
+            readBlastRadius: { source, _ throws(EndpointError) in
+                try await .clearing(policy: id, isOperator: false, at: source.endpoint)
             },
             perform: { clients throws(EndpointError) in
                 try await clients.endpoint.clearPolicy(vhost: id.vhost, name: id.name)
@@ -89,8 +89,25 @@ extension PolicyInfo {
         definition.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
     }
 
+    fileprivate var fields: [String: JSONValue] {
+        definition.merging([
+            "pattern": .string(pattern), "apply-to": .string(appliesTo), "priority": .integer(priority),
+        ]) { $1 }
+    }
+
     /// Whether the broker reports this policy as the queue's policy or operator policy. The pattern is not checked.
     package func applies(to queue: QueueInfo) -> Bool {
         queue.vhost.exact == vhost.exact && (isOperator ? queue.operatorPolicy : queue.policy).exact == name.exact
+    }
+}
+
+extension Baseline {
+    /// For a form that sets `policy`, and began with `original`; nil if it adds one.
+    package init(_ policy: PolicyInfo, replacing original: PolicyInfo?) {
+        self.init(original: original?.fields, replacement: policy.fields) { endpoint throws(EndpointError) in
+            try await endpoint.allPolicies(vhost: policy.vhost).first {
+                $0.id == policy.id && $0.isOperator == policy.isOperator
+            }?.fields
+        }
     }
 }

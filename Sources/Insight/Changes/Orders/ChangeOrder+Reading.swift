@@ -1,5 +1,5 @@
 import WarrenBasics
-package import WarrenManagementModel
+import WarrenManagementModel
 package import WarrenMessagesModel
 
 extension ChangeOrder {
@@ -15,9 +15,9 @@ extension ChangeOrder {
             words: Words(verb: "read", inProgress: "Reading", queue: lookOrder.from.name),
             target: lookOrder.from, operations: [.move(lookOrder)], logged: ["count": .integer(lookOrder.count)],
             request: request,
-            readBlastRadius: { endpoint, effects throws(EndpointError) in
+            readBlastRadius: { source, effects throws(EndpointError) in
                 guard let sendBack else { return BlastRadius { _ in [holdingSummary] + effects.planDetails } }
-                return try await radius(ofSendingBack: sendBack, effects, at: endpoint)
+                return try await radius(ofSendingBack: sendBack, effects, at: source.endpoint)
             }, perform: perform,
             usesAMQP: true)
     }
@@ -66,9 +66,9 @@ extension ChangeOrder {
                 "key": .string(order.key), "unroutable": .bool(order.takesUnroutable), "rate": .integer(order.rate),
             ],
             request: request,
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
+            readBlastRadius: { source, _ throws(EndpointError) in
                 // Called only to throw if the exchange cannot be tailed.
-                _ = try await TailPlan.read(order, at: endpoint)
+                _ = try await TailPlan.read(order, at: source.endpoint)
                 return BlastRadius { _ in
                     [
                         "While the tail runs, the messages that it matches count as routed, even if no queue gets them."

@@ -2,8 +2,7 @@ import WarrenBasics
 package import WarrenManagementModel
 
 extension ChangeOrder {
-    /// Adds or changes a user. The form asks for confirmation only if the change would lock this console out, so the
-    /// confirmation's text (the blast radius) assumes that case.
+    /// Adds or changes a user.
     package static func setUser(_ change: UserChange) -> ChangeOrder {
         var logged = change.limits.logged
         logged["tags"] = .array(change.tags.map(JSONValue.string))
@@ -16,8 +15,13 @@ extension ChangeOrder {
                 title: change.name),
             target: ObjectID(vhost: "", name: change.name),
             operations: [.set(.user(user))] + limitOperations, logged: logged, request: change,
-            readBlastRadius: { _, _ in
-                BlastRadius { _ in ["This console is logged in as this user."] + change.lockOutWarnings }
+            readBlastRadius: { source, _ throws(EndpointError) in
+                let isLogin = try await source.endpoint.capabilities().user?.name.exact == change.name.exact
+                let sentences =
+                    isLogin
+                    ? ["This console is logged in as this user."] + change.lockOutWarnings
+                    : ["The change applies at once."]
+                return BlastRadius { _ in sentences }
             },
             perform: { clients throws(EndpointError) in
                 try await change.send(to: clients.endpoint.configuring)
@@ -142,7 +146,7 @@ extension ChangeOrder {
             words: Words(verb: verb, inProgress: inProgress, noun: noun, title: title ?? id.name),
             target: ObjectID(vhost: id.vhost, name: id.name), operations: [.clear(id)],
             logged: logged,
-            readBlastRadius: { endpoint, _ throws(EndpointError) in try await read(endpoint) },
+            readBlastRadius: { source, _ throws(EndpointError) in try await read(source.endpoint) },
             perform: { clients throws(EndpointError) in
                 try await clients.endpoint.configuring.clear([id])
                 return .accepted

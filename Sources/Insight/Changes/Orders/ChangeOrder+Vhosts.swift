@@ -41,7 +41,7 @@ extension ChangeOrder {
         ChangeOrder(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "vhost", title: name),
             target: ObjectID(vhost: "", name: name), operations: [.deleteVhost(name)],
-            readBlastRadius: { endpoint, _ throws(EndpointError) in try await .deleting(vhost: name, endpoint) },
+            readBlastRadius: { source, _ throws(EndpointError) in try await .deleting(vhost: name, source.endpoint) },
             perform: { clients throws(EndpointError) in
                 try await clients.endpoint.deleteVhost(name: name)
                 return .accepted

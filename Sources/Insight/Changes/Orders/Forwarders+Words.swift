@@ -1,6 +1,6 @@
 import WarrenBasics
 package import WarrenManagementModel
-internal import WarrenTopology
+import WarrenTopology
 
 extension Inspecting {
     /// This endpoint as one that manages shovels and federation links.

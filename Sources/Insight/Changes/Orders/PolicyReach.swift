@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenManagementModel
 
 /// The queues that a policy applies to, read for the confirmation before the policy is cleared.
@@ -9,6 +10,8 @@ struct PolicyReach: Hashable, Sendable {
     let readCount: Int
     /// The number of queues in the policy's vhost.
     let total: Int
+    /// The names of the exchanges that the policy applies to, if it is meant for exchanges.
+    var exchanges: [String] = []
 
     /// Reads the policy and the first page of its vhost's queues.
     ///
@@ -24,9 +27,15 @@ struct PolicyReach: Hashable, Sendable {
         }
         let page = try await endpoint.queues(
             QueuePageRequest(pageSize: EndpointCapabilities.largestPage, vhost: id.vhost))
+        var exchanges: [String] = []
+        let isForExchanges = policy.appliesTo == "exchanges" || policy.definition["shards-per-node"] != nil
+        if isForExchanges, !isOperator {
+            exchanges = try await endpoint.everyExchange(vhost: id.vhost).filter { $0.policy.exact == id.name.exact }
+                .map(\.name).sorted()
+        }
         return PolicyReach(
             policy: policy, queues: page.items.filter(policy.applies).map(\.name).sorted(), readCount: page.items.count,
-            total: page.filteredCount)
+            total: page.filteredCount, exchanges: exchanges)
     }
 
     /// Maximum number of names in a sentence; the others are counted.
@@ -42,8 +51,14 @@ struct PolicyReach: Hashable, Sendable {
             queues.isEmpty
             ? "It applies to no queue (out of \(scope); \(age))."
             : "It applies to \(count) (out of \(scope); \(age)): \(names)\(moreSuffix)."
-        var sentences = [reachSentence, "These settings are removed: \(policy.settings)."]
-        if !queues.isEmpty { sentences.append("If another policy matches, that one applies instead.") }
+        var sentences = queues.isEmpty && !exchanges.isEmpty ? [] : [reachSentence]
+        if !exchanges.isEmpty {
+            sentences.append("It applies to \(exchanges.count.counting("exchange")): \(Figures.some(exchanges)).")
+        }
+        sentences.append("These settings are removed: \(policy.settings).")
+        if !queues.isEmpty || !exchanges.isEmpty {
+            sentences.append("If another policy matches, that one applies instead.")
+        }
         return sentences
     }
 }

@@ -13,7 +13,7 @@ package struct QueueCopy: Hashable, Sendable {
     private static let statisticsTimeout: Duration = .seconds(20)
     /// How often the queue's message count is read while a deletion waits for it to reach 0.
     private static let pollInterval: Duration = .milliseconds(250)
-    private static let consumerRefusal = "it has a consumer"
+    static let consumerRefusal = "it has a consumer; stop that first"
 
     package let queue: QueueID
     package let path: String
@@ -32,8 +32,6 @@ package struct QueueCopy: Hashable, Sendable {
         return MoveOrder(from: queue, source: .file(file), to: .queue(queue.name))
     }
 
-    private var restore: ChangeOrder { .move(restoreOrder) }
-
     package var directory: String { (path as NSString).deletingLastPathComponent }
 
     /// The move of all ready messages from the queue into the file.
@@ -41,30 +39,6 @@ package struct QueueCopy: Hashable, Sendable {
         var order = MoveOrder(from: queue, to: .file(path))
         order.safetyCopies = directory
         return order
-    }
-
-    /// The text that confirms a purge or deletion with a copy. `caveat` is the sentence specific to that action.
-    /// - Throws: If the messages cannot be read, or would not fit on the disk.
-    private func blastRadius(_ queueInfo: QueueInfo, undo: Undo?, caveat: String) throws(EndpointError) -> BlastRadius {
-        // The broker does not report the size of the headers, so this is a lower bound.
-        let fileBytes = queueInfo.messagesReady.map {
-            $0 &* Self.lineOverheadBytes &+ (queueInfo.messageBytesReady ?? 0)
-        }
-        if queueInfo.messagesReady != 0 {
-            if let obstacle = queueInfo.obstacleToConsuming { throw .notBegun("the copy", reason: obstacle) }
-            try checkRoom(forBytes: fileBytes ?? 0)
-        }
-        let messages = queueInfo.messagesReady?.counting("ready message") ?? "The ready messages"
-        let size = fileBytes.map { "about \(Figures.bytes($0)) plus their headers" } ?? "of unknown size"
-        var radius = BlastRadius(undo: undo) { age in
-            [
-                "\(messages) (\(age)) will be saved to a copy, \(size): \(path)",
-                "Each is removed after it is written to disk. " + caveat,
-                "A message with another user's user-id can be restored only by that user.",
-            ]
-        }
-        if queueInfo.messagesReady != 0 { radius.copy = (self, fileBytes ?? 0) }
-        return radius
     }
 
     /// - Throws: `diskFailed` if the file cannot be created, or cannot grow to this size.
@@ -85,6 +59,8 @@ package struct QueueCopy: Hashable, Sendable {
         replacement.logged.merge(order.logged) { $1 }
         replacement.request = order
         replacement.evidence = nil
+        replacement.copy = self
+        replacement.performAsConfirmed = nil
         replacement.usesAMQP = true
         replacement.perform = { clients throws(EndpointError) in
             FileManager.default.createPrivateDirectory(directory)
@@ -99,30 +75,22 @@ package struct QueueCopy: Hashable, Sendable {
         var purge = replacing(.purgeQueue(queue)) { clients throws(EndpointError) in
             .moved(try await clients.move(order), by: order)
         }
-        purge.readBlastRadius = { endpoint, _ throws(EndpointError) in
-            try blastRadius(
-                try await endpoint.purgeableQueue(queue), undo: .restoring(restore, to: queue),
-                caveat: "Unacked messages stay, and so do those that arrive meanwhile.")
-        }
+        purge.readBlastRadius = QueueRemoval(purging: queue, keeping: self).readOne
         return purge
     }
 
     /// Moves the ready messages into the file, and deletes the queue if it is then empty.
-    package func delete(inPlaceOf original: ChangeOrder) -> ChangeOrder {
-        var deletion = replacing(original) { clients throws(EndpointError) in
-            .moved(try await moveAndDelete(clients), by: order)
+    package var deletion: ChangeOrder {
+        var deletion = replacing(.deleteQueue(queue)) { clients throws(EndpointError) in
+            // Refuse before the backlog is taken from a running worker. Only AMQP knows of one that has just begun.
+            var consumers = await clients.length(of: queue)?.consumers
+            if consumers == nil {
+                consumers = try await clients.endpoint.queue(vhost: queue.vhost, name: queue.name).consumers
+            }
+            if consumers ?? 0 > 0 { throw .notBegun("the copy", reason: Self.consumerRefusal) }
+            return .moved(try await moveAndDelete(clients), by: order)
         }
-        deletion.readBlastRadius = { endpoint, effects throws(EndpointError) in
-            let plainRadius = try await original.readBlastRadius(endpoint, effects)
-            let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
-            let undo = plainRadius.undo.map(alsoRestoringMessages)
-            let quorumWarning =
-                queueInfo.type == .quorum ? " A message that is published at the last moment is lost." : ""
-            return try blastRadius(
-                queueInfo, undo: undo,
-                caveat: "The queue is deleted only if it then has no ready or unacked messages and no consumers."
-                    + quorumWarning)
-        }
+        deletion.readBlastRadius = QueueRemoval(deleting: queue, keeping: self).readOne
         return deletion
     }
 
@@ -146,20 +114,6 @@ package struct QueueCopy: Hashable, Sendable {
         tally.problem = tally.problem.map { "the queue is not deleted: \($0)" }
         return tally
     }
-
-    /// Extends the undo of a plain deletion, which only declares the queue again, to publish the copy too.
-    private func alsoRestoringMessages(_ undo: Undo) -> Undo {
-        Undo(
-            target: queue, hint: "brings it back", question: undo.question, button: "Restore",
-            // Keep only the first sentence, because the next one says that the messages are gone.
-            sentences: undo.sentences.prefix(1) + Self.restoreSentences, steps: undo.steps + [restore],
-            refusal: undo.refusal)
-    }
-
-    fileprivate static let restoreSentences = [
-        "The messages of the copy are published to the end of the queue. "
-            + "An interrupted restore resumes where it stopped. The copy is kept."
-    ]
 
     /// Polls the queue until the broker reports it as empty, and then deletes it. Gives up if it still has messages
     /// after a timeout. Any further messages that are saved meanwhile are added to `tally`.
@@ -220,14 +174,5 @@ package struct QueueCopy: Hashable, Sendable {
         try await clients.endpoint.deleteQueue(
             vhost: queue.vhost, name: queue.name, ifEmpty: isClassic, ifUnused: isClassic)
         return nil
-    }
-}
-
-extension Undo {
-    package static func restoring(_ restore: ChangeOrder, to queue: QueueID) -> Undo {
-        Undo(
-            target: queue, hint: "brings them back",
-            question: "Bring the messages of \(queue.name) back?",
-            button: "Restore", sentences: QueueCopy.restoreSentences, steps: [restore])
     }
 }

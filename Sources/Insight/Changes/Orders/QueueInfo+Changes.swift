@@ -1,5 +1,6 @@
 import WarrenDiagnosis
 package import WarrenManagementModel
+import WarrenMessagesModel
 
 /// What must be known of a queue before it is changed. A refusal is nil if nothing stands in the way.
 extension QueueInfo {
@@ -24,6 +25,14 @@ extension QueueInfo {
         self.messages = listed.messages
         self.messagesReady = ready
         self.messagesUnacknowledged = listed.messagesUnacknowledged
+    }
+
+    /// Takes the ready messages and the consumers from a passive declaration, which is answered by the queue itself.
+    mutating func updateCounts(from length: QueueLength) {
+        let notReady = [heldBack, self.messagesUnacknowledged ?? 0].saturatedSum
+        self.messages = [length.ready, notReady].saturatedSum
+        self.messagesReady = length.ready
+        self.consumers = length.consumers
     }
 
     package var exclusiveRefusal: String? {

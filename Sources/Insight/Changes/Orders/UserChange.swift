@@ -1,5 +1,5 @@
 import WarrenBasics
-package import WarrenManagementModel
+import WarrenManagementModel
 
 /// The changes to a user that were entered in the form.
 package struct UserChange: Hashable, Sendable {
@@ -19,10 +19,10 @@ package struct UserChange: Hashable, Sendable {
     package let name: String
     package let isNew: Bool
     let password: Password
-    let tags: [String]
+    package let tags: [String]
     /// Whether the tags were left unchanged in the form. The stored tags are then kept, because someone may have
     /// revoked one meanwhile.
-    let keepsTags: Bool
+    package let keepsTags: Bool
     let limits: LimitChanges
 
     package init(

@@ -27,7 +27,7 @@ struct SideEffectFinder {
     var effects = SideEffects()
     var edits = TopologyEdits()
     /// The moves and conversions among the changes. ``SideEffectReader`` adds their effects from their plans.
-    private(set) var moves: [MoveOrder] = []
+    private(set) var moves: [(order: MoveOrder, target: OtherVhost?)] = []
     private(set) var conversions: [TopologyExcerpt.Conversion] = []
     /// The connections that the changes close, and the queues that they convert. Their effects are computed only once
     /// all changes are known.
@@ -58,6 +58,7 @@ struct SideEffectFinder {
         try findSendersToDeletedExchanges()
         try findForwardersOfDeletedObjects()
         try findForwardersWithoutRoute()
+        try findEffectsOfPluginBindings()
     }
 
     /// Computes the ``effects`` of closing all connections to a node. Its exclusive queues are left out, because they
@@ -84,7 +85,7 @@ struct SideEffectFinder {
         case .bind(let binding): edits.newBindings.append(binding)
         case .unbind(let binding): try unbind(binding)
         case .publish(let exchange, let key): batches.append(Batch(exchange: exchange, key: key, count: 1))
-        case .move(let order): moves.append(order)
+        case .move(let order, let target): moves.append((order, target))
         case .tail(let order): if order.takesUnroutable { warn(.unroutableTaken, of: order.exchange.name) }
         case .setPolicy(let policy): edits.policies[.init(id: policy.id, isOperator: policy.isOperator)] = policy
         // A stored nil marks the policy as cleared. Assigning a plain nil would remove the entry.
@@ -369,6 +370,7 @@ struct SideEffectFinder {
         let replacedMirrorPolicies = policies.filter { edits.replaces($0) && $0.definition["ha-mode"] != nil }
         try findLinksWithNewPolicy(in: vhost, before: before, after: after)
         try warnOfReplacedExchangePolicies(in: vhost, before: before, after: after)
+        try warnOfShards(in: vhost, before: before, after: after)
         var newlyLimitedQueues: [(QueueID, QueueRules)] = []
         var newDeadLetterSources: [QueueID] = []
         // Skip queues that are being converted, because their conversion plans describe the effects.
@@ -386,6 +388,10 @@ struct SideEffectFinder {
             let rules = QueueRules(
                 type: queue.type, arguments: queue.arguments, policy: new.definition, on: broker.traits)
             try compareLosses(of: queue, from: oldRules, to: rules)
+            let expiresSooner = rules.messageTTL ?? .max < oldRules.messageTTL ?? .max
+            if expiresSooner, queue.messages ?? 0 > 0, broker.has(.expiryIsSetOnArrival) {
+                warn(.backlogKeepsExpiry, of: queue.name)
+            }
             if oldRules.keepsDeadLetters { try followWaitingDeadLetters(of: queue.id, from: oldRules, to: rules) }
             if rules.deadLettersMore(than: oldRules) { newDeadLetterSources.append(queue.id) }
             newRules[queue.id] = rules

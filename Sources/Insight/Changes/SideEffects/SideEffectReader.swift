@@ -1,7 +1,7 @@
 import WarrenAudit
 import WarrenBasics
 import WarrenManagementModel
-import WarrenMessagesModel
+package import WarrenMessagesModel
 import WarrenTopology
 
 /// Reads what ``SideEffectFinder`` asks for, and adds the plans of moves and the audit's findings to its result.
@@ -68,60 +68,73 @@ struct SideEffectReader {
 
     // MARK: Plans
 
-    /// Adds the sentences of the conversion plans to `effects`. A sentence that all plans share is added once, and each
-    /// other one is prefixed with the name of its queue.
+    /// Adds the sentences of the conversion plans to `effects`.
     private func addPlans(ofConversions conversions: [TopologyExcerpt.Conversion], to effects: inout SideEffects)
         throws(EndpointError)
     {
         if conversions.count == 1 {
             let plan = try conversions[0].plan.get()
-            effects.planWarnings += plan.warnings
+            effects.addWarnings(plan.warnings, ofPlanFor: conversions[0].queue)
             effects.planDetails += plan.details
             effects.conversionStage = plan.stage
             return
         }
-        // Leave out the first line of each plan, which is only its summary.
-        let linesByConversion = conversions.map { conversion in
+        var linesByQueue: [(queue: QueueID, lines: [String])] = []
+        for conversion in conversions {
             switch conversion.plan {
-            case .success(let plan): Array(plan.lines.dropFirst())
-            case .failure(let error): ["It cannot be converted: \(error.reason)."]
+            case .success(let plan):
+                // The first line of a plan is only its summary.
+                linesByQueue.append((conversion.queue, Array(plan.lines.dropFirst())))
+                if !plan.warnings.isEmpty { effects.planWarningsByQueue[conversion.queue] = plan.warnings }
+            case .failure(let error):
+                linesByQueue.append((conversion.queue, ["It cannot be converted: \(error.reason)."]))
             }
         }
-        let sharedLines = (linesByConversion.first ?? []).filter { line in
-            linesByConversion.allSatisfy { $0.contains(line) }
+        effects.planWarnings += Self.merge(linesByQueue)
+    }
+
+    /// Joins the plans of several queues. A sentence that all share comes first, and each other follows the names of its
+    /// queues.
+    private static func merge(_ plans: [(queue: QueueID, lines: [String])]) -> [String] {
+        var namesByLine: [String: [String]] = [:]
+        for (queue, lines) in plans {
+            for line in lines { namesByLine[line, default: []].append(queue.name) }
         }
-        effects.planWarnings += sharedLines
-        for (conversion, lines) in zip(conversions, linesByConversion) {
-            effects.planWarnings += lines.filter { !sharedLines.contains($0) }.map { "\(conversion.queue.name): \($0)" }
-        }
+        let lines = plans.flatMap(\.lines).uniqued()
+        func isShared(_ line: String) -> Bool { namesByLine[line]?.count == plans.count }
+        return lines.filter(isShared)
+            + lines.filter { !isShared($0) }.map { "\(Figures.some(namesByLine[$0] ?? [])): \($0)" }
     }
 
     /// Reads the plan of each move, and adds its warnings and details to `effects`.
-    private func addPlans(ofMoves orders: [MoveOrder], after edits: TopologyEdits, to effects: inout SideEffects)
+    private func addPlans(
+        ofMoves orders: [(order: MoveOrder, target: OtherVhost?)], after edits: TopologyEdits,
+        to effects: inout SideEffects
+    )
         async throws(EndpointError)
     {
-        // If there are several orders and all of them only save a queue to a file, skip their individual plans, because
-        // each plan would read the whole vhost.
-        let onlySavesQueues = orders.allSatisfy { !$0.publishes && $0.safetyCopies != nil }
+        // Several queues are saved with one reading of their vhost.
+        let onlySavesQueues = orders.allSatisfy { !$0.order.publishes && $0.order.safetyCopies != nil }
         if orders.count > 1, onlySavesQueues {
-            effects.planWarnings += try await OtherProtocol.warnings(saving: orders.map(\.from), at: endpoint)
+            let plans = try await MovePlan.read(saving: orders.map(\.order), at: endpoint)
+            let warnings = plans.map { (queue: $0.order.from, lines: MoveNotice($0).warnings) }
+            for (queue, lines) in warnings where !lines.isEmpty { effects.planWarningsByQueue[queue] = lines }
+            effects.planWarnings += Self.merge(warnings)
             return
         }
-        for order in orders {
+        for (order, otherVhost) in orders {
             if case .file(let file) = order.source, edits.newQueues[order.from] != nil {
                 // These same changes declare the queue to restore into, so there is no plan to read yet.
-                effects.planWarnings += RestoreNotes.warnings(about: file, order, on: endpoint.address)
+                effects.addWarnings(
+                    RestoreNotes.warnings(about: file, order, on: endpoint.address), ofPlanFor: order.from)
                 continue
             }
             // Fail early if the target queue does not exist. Forms call this while a name is being typed, and the plan
             // would read the whole vhost each time.
-            if case .queue(let name) = order.target {
+            if otherVhost == nil, case .queue(let name) = order.target {
                 _ = try await endpoint.listedQueue(QueueID(vhost: order.from.vhost, name: name), withStatistics: false)
             }
-            let notice = MoveNotice(try await MovePlan.read(order, at: endpoint))
-            effects.planWarnings += notice.warnings
-            effects.planDetails += notice.destinations + notice.details
-            if notice.risksLoss { effects.needsOwnConfirmation = true }
+            effects.add(try await MovePlan.read(order, at: endpoint, to: otherVhost))
         }
     }
 
@@ -211,6 +224,20 @@ extension BrokerOperation {
 }
 
 extension SideEffects {
+    fileprivate mutating func addWarnings(_ warnings: [String], ofPlanFor queue: QueueID) {
+        planWarnings += warnings
+        if !warnings.isEmpty { planWarningsByQueue[queue, default: []] += warnings }
+    }
+
+    /// Adds what the user is told about a move.
+    package mutating func add(_ plan: MovePlan) {
+        let notice = MoveNotice(plan)
+        addWarnings(notice.warnings, ofPlanFor: plan.order.from)
+        planDetails += notice.destinations + notice.details
+        if plan.limitsUnsavedMessages, !notice.warnings.isEmpty { risksUnsavedMessages = true }
+        if notice.risksLoss { needsOwnConfirmation = true }
+    }
+
     /// Whether these side effects already report the problem that an audit finding describes, in which case the less
     /// precise finding is left out.
     fileprivate func alreadyReports(_ finding: Finding) -> Bool {

@@ -134,6 +134,19 @@ extension SideEffects.Warning {
         case .starved(let exchange):
             "\(names) gets no more messages from the consistent-hash exchange \(exchange), although its other binding "
                 + "stays listed. Remove that one too, then bind it again."
+        case .rehashedOnRing, .rehashedByModulus:
+            "Many keys of the hash exchange \(names) will go to other queues, and can overtake their messages that still wait. "
+                + (self == .rehashedByModulus ? "An undo brings them back." : "An undo does not bring them back.")
+        case .historyReplayed(let exchange, let length):
+            "The exchange \(exchange) sends its last \(length.counting("message")) to each new binding, even if that has had them before: \(names)."
+        case .unknownExchangeType(let type):
+            "The effect on routing was not checked, because Warren does not know the type \(type) of \(names)."
+        case .shardsUnbound:
+            "The shards of \(names) are unbound, so its messages reach no queue. The shards keep those that they have."
+        case .shardsStranded:
+            "The shards of \(names) beyond the new number still get messages, but no longer get new consumers."
+        case .backlogKeepsExpiry:
+            "The new TTL does not apply to the messages that are already in \(names). Newer ones stay counted behind them after they have expired, and leave when they reach the head."
         case .partition(let superStream):
             "The super stream \(superStream) loses partitions: \(names). Its keys may go to other partitions, out of order."
         case .deadLettersLost: "These queues lose their dead-letter exchange, so dead letters are dropped: \(names)."

@@ -34,9 +34,14 @@ package struct SideEffects: Hashable, Sendable {
         case defaultQueueType
         case unknownOwner, unknownConsumers, unknownCount, unknownPattern, unknownRoute
         case starved(exchange: String)
+        case rehashedOnRing, rehashedByModulus
+        case historyReplayed(exchange: String, length: Int)
+        case unknownExchangeType(String)
+        case shardsUnbound, shardsStranded
         case partition(superStream: String)
         case deadLettersLost, alternateLost
         case newLoss(LossCondition)
+        case backlogKeepsExpiry
         case retentionAppliedAgain
         case atLeastOnceEnds
         case mirrorsEnd
@@ -69,6 +74,10 @@ package struct SideEffects: Hashable, Sendable {
     /// Sentences from the plans of moves and conversions: their warnings, and the details of what they will do.
     package var planWarnings: [String] = []
     package var planDetails: [String] = []
+    /// The same warnings as each queue's own plan has them, however many queues are planned together.
+    var planWarningsByQueue: [QueueID: [String]] = [:]
+    /// Whether a requeue can drop the messages of a move, so that those on their way are at risk.
+    package var risksUnsavedMessages = false
     /// How far an earlier run has got, if the change converts a single queue.
     package var conversionStage: ConversionPlan.Stage?
     /// Whether a plain "yes" is not enough to confirm, because a plan gives up a safeguard against losing messages.

@@ -84,6 +84,10 @@ extension BrokerTrait {
     /// - Source: findings/policy-lifts-stream-retention.sh
     package static let policyOverridesRetention = BrokerTrait(rabbitMQ: .all)
 
+    /// A message gets its expiry when it enters a queue, so a new TTL does not apply to the backlog.
+    /// - Source: findings/new-ttl-spares-backlog.sh
+    package static let expiryIsSetOnArrival = BrokerTrait(rabbitMQ: .all, warren: .all)
+
     /// When at-least-once dead-lettering ends for any reason, the dead letters that wait are deleted.
     /// - Source: findings/unrelated-policy-deletes-dead-letters.sh
     package static let dropsWaitingDeadLetters = BrokerTrait(rabbitMQ: .all, other: .all)

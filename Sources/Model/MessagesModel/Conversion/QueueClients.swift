@@ -8,6 +8,9 @@ struct QueueClients {
     /// publishes to a queue, so these are all clients that publish in its vhost.
     private(set) var publishers: [String]?
 
+    /// Whether a client has used the queue in the last minutes without being a consumer.
+    private(set) var recentUse: RecentUse
+
     /// Reads a queue's clients. Pass true as `isGrowing` if the queue's length was seen to rise. The statistics alone
     /// can miss incoming messages, because they do not count dead letters as publishes.
     static func read(
@@ -29,7 +32,9 @@ struct QueueClients {
         let consumerNames = consumers.map { consumer in
             ClientIdentity(consumer.channelDetails, among: connections)?.words ?? "the tag \(consumer.consumerTag)"
         }
-        return QueueClients(consumers: consumerNames, publishers: getsMessages ? publishers : nil)
+        return QueueClients(
+            consumers: consumerNames, publishers: getsMessages ? publishers : nil,
+            recentUse: try await RecentUse.read(queue, at: endpoint))
     }
 
     /// The names of the clients whose channels are publishing now.
@@ -39,11 +44,13 @@ struct QueueClients {
         }
     }
 
-    /// The clients as text, such as "it is consumed by …"; nil if the queue has no consumers and receives no messages.
+    /// The clients as text, such as "it is consumed by …"; nil if the queue seems unused.
     var summary: String? {
         func names(_ clients: [String]) -> String { Figures.some(Set(clients).sorted()) }
         var parts: [String] = []
         if !consumers.isEmpty { parts.append("it is consumed by \(names(consumers))") }
+        if recentUse.isPolled { parts.append("it was recently read with basic.get") }
+        if publishers == nil, recentUse.isPublishedTo { parts.append("it has recently got messages") }
         if let publishers {
             let candidates = publishers.isEmpty ? "" : ", and the publishers in its vhost are \(names(publishers))"
             parts.append("it gets messages" + candidates)

@@ -76,9 +76,10 @@ struct AdministrationTests {
         var state = try console(.users)
         let effects = state.press(keys("je\t\t\t") + [.control("u"), .enter])
         #expect(effects.sent == nil)
+        let source = PlanSource(FixtureEndpoint(user: state.monitor.capabilities?.user))
         for case .reread(let ticket, let consoleOrder) in effects {
-            _ = state.update(
-                .reread(ticket, await consoleOrder.order.readConsequences(FixtureEndpoint())), at: state.now)
+            let radius = try await consoleOrder.order.readBlastRadius(source, .empty)
+            _ = state.update(.reread(ticket, .success(radius)), at: state.now)
         }
         #expect(state.screen.contains("It loses the administrator tag"))
         #expect(state.press([.tab, .enter]).sent?.words.title == "guest")

@@ -108,9 +108,11 @@ private func removingMirrors() async throws {
         #"[{"vhost":"/","name":"jobs.old","type":"classic"},{"vhost":"/","name":"jobs.new","type":"quorum"}]"#)
     let endpoint = FixtureEndpoint(version: "3.13.7", policyList: [policy], queueList: queues)
     policy.definition = policy.definition.withoutMirroring
-    let text = try await ConsoleOrder.setPolicy(policy).order.readConsequences(endpoint).get().sentences(at: .zero)
-        .joined(
-            separator: " ")
+    let text = try await ConsoleOrder.setPolicy(policy).order.readConsequences(PlanSource(endpoint)).get().sentences(
+        at: .zero
+    )
+    .joined(
+        separator: " ")
     #expect(text.contains("on one node only: jobs.old.") && text.contains("these quorum queues: jobs.new."))
 }
 

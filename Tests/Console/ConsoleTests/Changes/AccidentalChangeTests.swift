@@ -87,7 +87,7 @@ func bulkPurge() throws {
     #expect(state.lines.contains { $0.contains("Purge 3 queues?") })
     #expect(state.press([.enter]).isEmpty && state.dialog == nil, "the focus starts on Cancel")
 
-    _ = state.press(["p"])
+    _ = state.pressAndCheck(["p"])
     guard case .perform(let first)? = state.press([.tab, .enter]).first else {
         Issue.record("nothing was sent")
         return
@@ -107,7 +107,7 @@ private func sent(_ effects: [Effect]) -> [ConsoleOrder] {
 
 /// Begins to purge three queues, and returns the first change.
 private func beginBulk(_ state: inout ConsoleState) throws -> ConsoleOrder {
-    _ = state.press(["G", "k", " ", "k", "k", "k", "V", "p"])
+    _ = state.pressAndCheck(["G", "k", " ", "k", "k", "k", "V", "p"])
     let changes = sent(state.press([.tab, .enter]))
     return try #require(changes.first)
 }
@@ -135,40 +135,80 @@ func bulkTakesItsOwn() throws {
 func bulkAlone() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     let first = try beginBulk(&state)
-    _ = state.press([" ", .control("d")])
+    _ = state.press([" ", " ", .control("d")])
     #expect(state.dialog == nil)
     #expect(state.status?.text == "delete: wait, purge is still at 0 of 3; esc stops it")
     #expect(sent(state.update(.performed(first, .success(.removed(7))), at: state.now)).count == 1)
 }
 
-@Test("a question about several queues sends nothing by figures over a minute old, and asks for new ones")
-func bulkOutdated() throws {
+@Test("a question about several queues reads them again while it is open")
+func bulkOutdated() async throws {
     var state = try Fixture.console(monitor: Fixture.objects())
-    _ = state.press(["G", "k", " ", "k", "k", "k", "V", "p"])
-    _ = state.update(.tick, at: state.now + .seconds(600))
-    #expect(state.lines.contains { $0.contains("(as listed 10m ago)") })
-    let effects = state.press([.tab, .enter])
-    #expect(sent(effects).isEmpty && effects.contains(.monitor(.refresh)))
-    #expect(state.status?.text.hasPrefix("purge: nothing was sent: the counts were over a minute old") == true)
-    let fresh = Fixture.objects { [now = state.now] in $0.queues.sampledAt = now }
-    _ = state.update(.monitor(fresh), at: state.now)
-    #expect(sent(state.press(["p", .tab, .enter])).count == 1, "the marks are still there")
-}
-
-@Test("after the computer has slept, one queue is purged only once its figures have been read again")
-func confirmationAfterSleep() throws {
-    var state = try Fixture.console(monitor: Fixture.objects())
-    let queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
-    func answer(_ effects: [Effect]) {
-        for case .reread(let ticket, _) in effects {
-            _ = state.update(.reread(ticket, .success(.purging(queue))), at: state.now)
+    func queues(ready: Int) -> [QueueInfo] {
+        ["invoices", "orders.eu"].map {
+            Fixture.queue($0, "classic", ready: ready, unacked: 0, rates: (0, 0, 0), consumers: 0)
         }
     }
-    answer(state.press(["p"]))
-    let again = state.update(.tick, at: state.now + .seconds(8 * 3_600))
-    #expect(sent(state.press([.tab, .enter])).isEmpty)
-    answer(again)
-    #expect(sent(state.press([.enter])) == [.purgeQueue(queue.id)])
+    await state.plan(state.press([" ", " ", .control("d")]), with: queues(ready: 0))
+    #expect(state.shows("with 0 ready"))
+    await state.plan(state.update(.tick, at: state.now + .seconds(6)), with: queues(ready: 7))
+    #expect(state.shows("with 14 ready") && state.shows("Meanwhile, messages have arrived in invoices"))
+}
+
+@Test("a change that the executor holds back is asked about again, and a held key does not confirm it")
+func secondQuestion() async throws {
+    var state = try Fixture.console(monitor: Fixture.objects())
+    var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
+    await state.plan(state.press(["p"]), with: [queue])
+    let purge = try #require(sent(state.press(["y"])).first)
+
+    queue.messagesReady = 900
+    let surprise = Surprise(order: purge.order, radius: .purging([queue]), reason: "more messages would be lost")
+    _ = state.update(.surprised(purge, surprise), at: state.now)
+    #expect(state.shows("Asking again, because more messages would be lost.") && state.shows("900 ready"))
+    #expect(sent(state.press(Array(repeating: "y", count: 90), every: .milliseconds(33))).isEmpty)
+    #expect(sent(state.press(["y"], every: .seconds(1))) == [.purgeQueue(queue.id)])
+}
+
+@Test("if the executor holds back a step of a group, the question is about the steps that are left")
+func secondQuestionOfGroup() throws {
+    var state = try Fixture.console(monitor: Fixture.objects())
+    let first = try beginBulk(&state)
+    let rest = try #require(state.bulkRun?.group.order.droppingFirst(1))
+    let second = try #require(sent(state.update(.performed(first, .success(.removed(7))), at: state.now)).first)
+
+    let surprise = Surprise(order: rest, radius: BlastRadius { _ in [] }, reason: "more messages would be lost")
+    #expect(sent(state.update(.surprised(second, surprise), at: state.now)).isEmpty)
+    #expect(state.shows("Purge 2 queues?") && state.status?.text.hasPrefix("purge: stopped after 1 of 3") == true)
+    #expect(sent(state.press(["y"], every: .seconds(2))) == [second])
+}
+
+@Test("one undo declares all the marked queues again, with their bindings")
+func bulkUndo() throws {
+    var state = try Fixture.console(monitor: Fixture.objects())
+    let queues = ["invoices", "orders.eu"].map {
+        Fixture.queue($0, "classic", ready: 0, unacked: 0, rates: (0, 0, 0), consumers: 0)
+    }
+    let bindings = queues.map { BindingInfo(vhost: "/", source: "x", destination: $0.name, routingKey: "k") }
+    for case .reread(let ticket, _) in state.press([" ", " ", .control("d")]) {
+        _ = state.update(
+            .reread(ticket, .success(.deleting(queues, effects: SideEffects(bindings: bindings)))), at: state.now)
+    }
+    func confirmAndFinish() -> [String] {
+        var titles: [String] = []
+        var effects = state.press(["y"])
+        while let step = sent(effects).first {
+            titles.append(step.title)
+            effects = state.update(.performed(step, .success(.accepted)), at: state.now)
+        }
+        return titles
+    }
+    #expect(confirmAndFinish() == ["delete invoices", "delete orders.eu"])
+    #expect(state.status?.text.hasSuffix("u declares them again") == true)
+
+    _ = state.pressAndCheck(["u"])
+    #expect(confirmAndFinish() == ["declare invoices", "bind x → invoices", "declare orders.eu", "bind x → orders.eu"])
+    #expect(state.undoable.isEmpty)
 }
 
 @Test("a bulk that the sleep of the computer interrupts is not continued, and the console says where it stopped")
@@ -186,21 +226,20 @@ func bulkAfterSleep() throws {
 }
 
 @Test("queues of which the broker gives no figures are not taken for empty: their number must be typed")
-func bulkUnknown() throws {
+func bulkUnknown() async throws {
     var state = try Fixture.console(monitor: Fixture.objects())
-    let asked = state.press(["G", " ", .control("d")])
-    _ = state.answer(asked)
-    #expect(state.lines.contains { $0.contains("Deletes the queues with at least 0 ready and at least 0 unacked") })
-    #expect(state.lines.contains { $0.contains("No message count for 1 queue: type 1") })
+    await state.plan(state.press(["G", " ", "g", " ", .control("d")]))
+    #expect(state.shows("Deletes the queues with at least 21,200 ready"))
+    #expect(state.shows("reports: an unknown number ready"))
     #expect(sent(state.press([.tab, .tab, .enter])).isEmpty && state.dialog != nil)
-    #expect(sent(state.press([.backTab, "1", .tab, .enter])).count == 1)
+    #expect(sent(state.press([.backTab, "2", .tab, .enter])).count == 1)
 }
 
 @Test("deleting many messages at once wants the number of queues typed")
-func bulkTyped() throws {
+func bulkTyped() async throws {
     var state = try Fixture.console(monitor: Fixture.objects())
-    let asked = state.press(["*", .control("d"), .tab, .tab])
-    _ = state.answer(asked)
+    await state.plan(state.press(["*", .control("d")]))
+    _ = state.press([.tab, .tab])
     #expect(state.press([.enter]).isEmpty && state.dialog != nil)
     _ = state.press([.backTab, "9", .tab])
     #expect(sent(state.press([.enter])).map(\.words.verb) == ["delete"])
@@ -216,7 +255,7 @@ func undo() throws {
     queue.arguments = ["x-max-length": 50_000]
     let binding = BindingInfo(vhost: "/", source: "orders", destination: "invoices", routingKey: "k")
     _ = state.update(
-        .reread(ticket, .success(.deleting(queue, effects: SideEffects(bindings: [binding])))), at: state.now)
+        .reread(ticket, .success(.deleting([queue], effects: SideEffects(bindings: [binding])))), at: state.now)
     let delete = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.update(.performed(delete, .success(.accepted)), at: state.now)
     #expect(state.lines[22].contains("u declares it again"))
@@ -273,7 +312,7 @@ func undoAgain() throws {
         return
     }
     let queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
-    _ = state.update(.reread(ticket, .success(.deleting(queue))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.deleting([queue]))), at: state.now)
     let delete = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.update(.performed(delete, .success(.accepted)), at: state.now)
     for result in [Result<OrderResult, EndpointError>.failure(.throttled(retryAfter: nil)), .success(.accepted)] {

@@ -104,7 +104,7 @@ struct ChangesWithoutMajorityTests {
     @Test("several changes stop at the first unknown result")
     func bulkStops() {
         let purges = ["a", "b"].map { ConsoleOrder.purgeQueue(QueueID(vhost: "/", name: $0)) }
-        var run = BulkRun(purges, verb: "purge", undo: nil)
+        var run = BulkRun(.all(purges))
         run.sent = run.waiting.popFirst()
         run.record(.failure(Self.timeout))
         #expect(run.status.text.hasPrefix("purge: stopped after 1 of 2; the last result is unknown"))

@@ -20,7 +20,7 @@ private func queue(ready: Int?, unacked: Int? = 0, type: QueueType? = "classic")
 
 /// What a purge of a queue would affect, as read at a time.
 private func radius(_ queue: QueueInfo, readAt time: Duration) -> BlastRadius {
-    var radius = BlastRadius.purging(queue)
+    var radius = BlastRadius.purging([queue])
     radius.readAt = time
     return radius
 }
@@ -87,7 +87,7 @@ func openingKey() throws {
             return
         }
         #expect(id.target.name == "invoices")
-        _ = state.update(.reread(ticket, .success(.purging(queue(ready: 5)))), at: state.now)
+        _ = state.update(.reread(ticket, .success(.purging([queue(ready: 5)]))), at: state.now)
         let effects = state.press(Array(repeating: key, count: 20))
         #expect(!effects.contains { if case .perform = $0 { true } else { false } })
         guard state.dialog is ConfirmDialog else {
@@ -101,7 +101,7 @@ func openingKey() throws {
 func pasteNeverConfirms() throws {
     var state = try Fixture.console()
     guard case .reread(let ticket, _) = try #require(state.press(["p"]).first) else { return }
-    _ = state.update(.reread(ticket, .success(.purging(queue(ready: 20_000)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.purging([queue(ready: 20_000)]))), at: state.now)
     _ = state.press([.tab])
     let effects = state.update(.paste("invoices\n\t\n"), at: state.now + .seconds(1))
     #expect(effects == [])
@@ -191,7 +191,7 @@ func conditions() {
     let delete = ConsoleOrder.deleteQueue(QueueID(vhost: "/", name: "jobs"), ifEmpty: false, ifUnused: false)
     func dialog(type: QueueType) -> ConfirmDialog {
         var dialog = ConfirmDialog(delete, at: .zero, ticket: Ticket(number: 1))
-        dialog.recordLookup(.success(.deleting(queue(ready: 5, type: type))))
+        dialog.recordLookup(.success(.deleting([queue(ready: 5, type: type)])))
         return dialog
     }
     var classic = dialog(type: "classic")
@@ -226,7 +226,7 @@ func lateAnswer() throws {
     var state = try Fixture.console()
     guard case .reread(let ticket, _) = try #require(state.press(["p"]).first) else { return }
     _ = state.press([.escape, "p"])
-    _ = state.update(.reread(ticket, .success(.purging(queue(ready: 5)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.purging([queue(ready: 5)]))), at: state.now)
     guard let confirmation = state.dialog as? ConfirmDialog else { return }
     #expect(!confirmation.canConfirm)
 }

@@ -68,11 +68,11 @@ func lockClosesMeanwhile() throws {
     var state = try Fixture.console(lock: Lock(name: "mq-1", isLoopback: false))
     _ = state.writeGuard.lock.unlock("mq-1", at: state.now)
     guard case .reread(let ticket, _) = try #require(state.press(["p"]).first) else { return }
-    _ = state.update(.reread(ticket, .success(.purging(Fixture.stalled(ready: 5)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.purging([Fixture.stalled(ready: 5)]))), at: state.now)
     #expect(state.lines[0].contains("unlocked 15m"))
     // By then the figures are so old that the queue is read again.
     for case .reread(let again, _) in state.update(.tick, at: state.now + Lock.openTime) {
-        _ = state.update(.reread(again, .success(.purging(Fixture.stalled(ready: 5)))), at: state.now)
+        _ = state.update(.reread(again, .success(.purging([Fixture.stalled(ready: 5)]))), at: state.now)
     }
     let effects = state.press([.tab, .enter])
     #expect(!effects.contains { if case .perform = $0 { true } else { false } })

@@ -159,13 +159,14 @@ private func greyed(_ case: Impossible) throws {
 private func markedStream() throws {
     var state = try Fixture.console(monitor: Fixture.objects(stream))
     _ = state.press([" ", " ", "p"])
-    guard let question = state.dialog as? BulkDialog else {
+    guard let question = state.dialog as? ConfirmDialog else {
         Issue.record("no question")
         return
     }
-    #expect(question.consoleOrders == [.purgeQueue(QueueID(vhost: "/", name: "orders.eu"))])
-    let words = question.sentences(at: state.now)
-    #expect(words.last == "Left out: invoices (streams cannot be purged; they drop messages by age and size).")
+    #expect(question.consoleOrder == .purgeQueue(QueueID(vhost: "/", name: "orders.eu")))
+    #expect(
+        question.consoleOrder.omission
+            == "Left out: invoices (streams cannot be purged; they drop messages by age and size).")
 }
 
 @Test("RabbitMQ 4 is not asked for mirrored queues")

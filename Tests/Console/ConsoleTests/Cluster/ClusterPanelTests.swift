@@ -210,7 +210,8 @@ func spreadMirrored() async throws {
             Issue.record("nothing was read")
             return
         }
-        let read = await consoleOrder.order.readConsequences(FixtureEndpoint(version: version, policyList: policies))
+        let read = await consoleOrder.order.readConsequences(
+            PlanSource(FixtureEndpoint(version: version, policyList: policies)))
         _ = state.update(.reread(ticket, read), at: state.now)
         #expect(state.lines.contains { $0.contains("rabbitmq-queues rebalance quorum") } == isRefused)
         #expect(state.press([.tab, .enter]).contains(.perform(.rebalance)) != isRefused)

@@ -97,7 +97,7 @@ func flagsDuringUpgrade() async throws {
             endpoint.nodeList[place].running = release != nil
         }
         do throws(EndpointError) {
-            _ = try await ConsoleOrder.enableFlag("harmless").order.readConsequences(endpoint).get()
+            _ = try await ConsoleOrder.enableFlag("harmless").order.readConsequences(PlanSource(endpoint)).get()
             return nil
         } catch {
             return error.message

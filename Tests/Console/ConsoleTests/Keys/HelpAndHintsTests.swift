@@ -26,7 +26,7 @@ extension ConsoleState {
         queue.messagesReady = ready
         queue.messagesUnacknowledged = 0
         for case .reread(let ticket, _) in press(keys) {
-            _ = update(.reread(ticket, .success(.purging(queue))), at: now)
+            _ = update(.reread(ticket, .success(.purging([queue]))), at: now)
         }
     }
 }
@@ -82,14 +82,6 @@ private func yes() throws {
     state.askToPurge(ready: 20_000)
     #expect(!state.press(["y"]).sendsChange && (state.dialog as? ConfirmDialog)?.typedName.text == "y")
 
-    let purge = [ConsoleOrder.purgeQueue(QueueID(vhost: "/", name: "a"))]
-    for (reason, time, outcome) in [(nil, 300, .confirmed), (nil, 299, .stays), ("Many", 300, .stays)]
-        as [(String?, Int, ConfirmDialog.Outcome)]
-    {
-        let variant = BulkDialog.Variant(consoleOrders: purge, typingReason: reason) { _ in [] }
-        var bulk = BulkDialog("Purge?", button: "Purge", variant, at: .zero)
-        #expect(bulk.press("y", at: .milliseconds(time)) == outcome)
-    }
 }
 
 @Test("a y that has opened the question does not confirm it by repeating")

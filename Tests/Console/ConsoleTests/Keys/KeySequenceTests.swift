@@ -246,7 +246,7 @@ func purging() throws {
         Issue.record("the queue was not read again")
         return
     }
-    _ = state.update(.reread(ticket, .success(.purging(Fixture.stalled(ready: 990)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.purging([Fixture.stalled(ready: 990)]))), at: state.now)
     #expect(state.lines.contains { $0.contains("990 ready will be deleted (statistics up to") })
     #expect(state.lines.contains { $0.contains("10 unacked stay with their consumers and may be requeued.") })
     #expect(state.press([.tab, .enter]).first == .perform(.purgeQueue(id)))

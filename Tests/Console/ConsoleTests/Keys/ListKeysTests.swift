@@ -343,7 +343,7 @@ func reachingBindings() throws {
 func typingAtOnce() throws {
     var state = try console()
     for case .reread(let ticket, _) in state.press(["p"]) {
-        _ = state.update(.reread(ticket, .success(.purging(Fixture.stalled(ready: 50_000)))), at: state.now)
+        _ = state.update(.reread(ticket, .success(.purging([Fixture.stalled(ready: 50_000)]))), at: state.now)
     }
     state.enter(text: "invoices")
     #expect(state.press([.enter]) == [.perform(.purgeQueue(QueueID(vhost: "/", name: "invoices")))])

@@ -24,16 +24,6 @@ extension [Effect] {
 }
 
 extension ConsoleState {
-    /// Answers the readings among some effects from a broker that has this queue.
-    fileprivate mutating func read(_ effects: [Effect], _ queue: QueueInfo, version: String = "4.3.6") async -> [Effect]
-    {
-        var next: [Effect] = []
-        for case .reread(let ticket, let consoleOrder) in effects {
-            let endpoint = FixtureEndpoint(version: version, readable: [queue], queueList: [queue])
-            next += update(.reread(ticket, await consoleOrder.order.readConsequences(endpoint)), at: now)
-        }
-        return next
-    }
 
     /// Presses some keys, lets the form find nothing to warn of, and sends it.
     fileprivate mutating func submit(after keys: [Key]) -> [Effect] {
@@ -85,7 +75,7 @@ struct BrowserTests {
         var state = try Given.browser()
         _ = state.press([" ", " ", " "] + typed("/reason=rejected") + [.enter])
         let asking = state.press([.control("d")])
-        _ = await state.read(asking, QueueInfo(vhost: "/", name: "invoices"))
+        _ = await state.plan(asking, with: [QueueInfo(vhost: "/", name: "invoices")])
         #expect(state.prose.contains("2 messages: rejected from orders.eu: card declined."))
         let order = try #require(state.press(["y"]).order)
         #expect(order.target == .nowhere && order.listed.map(\.tag) == [1, 3])
@@ -142,12 +132,12 @@ struct BrowserTests {
         state.settings.allowsCopies = allowsCopies
         queue.arguments["x-delivery-limit"] = broker.limit.map(JSONValue.integer)
         queue.members = nil
-        _ = await state.read(state.press(["m"]), queue, version: broker.version)
+        _ = await state.plan(state.press(["m"]), with: [queue], version: broker.version)
         #expect(state.shows("counts") == broker.warns && state.shows("safety copy") == allowsCopies)
         #expect(state.shows(allowsCopies ? "saved to a copy" : "No copy is kept") == broker.warns)
         let effects = state.press([.enter])
         guard broker.warns, !allowsCopies else { return #expect(effects.performed != nil) }
-        #expect(await state.read(effects, queue, version: broker.version).performed == nil)
+        #expect(await state.plan(effects, with: [queue], version: broker.version).performed == nil)
         #expect(state.press([.tab, .tab, .enter]).performed == nil)
         #expect(state.press([.backTab] + typed("invoices") + [.enter]).performed != nil)
     }
@@ -158,7 +148,7 @@ struct BrowserTests {
         var state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]))
         state.settings.actionLog = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
         queue.arguments["x-shred-after"] = 5
-        #expect(await state.read(state.press(["m", .enter]), queue).performed == nil)
+        #expect(await state.plan(state.press(["m", .enter]), with: [queue]).performed == nil)
         #expect(state.prose.contains("does not know the setting x-shred-after") && state.press(["y"]).performed != nil)
     }
 
@@ -179,7 +169,8 @@ struct BrowserTests {
         let ticket = try #require(state.feed).ticket
         for case .reread(let reading, let consoleOrder) in state.update(.read(.holds(ticket, hold)), at: state.now) {
             _ = state.update(
-                .reread(reading, await consoleOrder.order.readConsequences(FixtureEndpoint(queueList: queues))),
+                .reread(
+                    reading, await consoleOrder.order.readConsequences(PlanSource(FixtureEndpoint(queueList: queues)))),
                 at: state.now)
         }
         for text in ["6 to orders.eu", "4 to mail", "2 stay: their headers", "up to 30 more"] {
@@ -223,7 +214,7 @@ struct BrowserTests {
     }
 
     @Test("the question about many queues lists each with its vhost, page by page, and offers a copy of each")
-    func bulkWithCopies() throws {
+    func bulkWithCopies() async throws {
         let queues = (10..<50).map { number in
             var queue = Fixture.queue("q\(number)", "classic", ready: 1, unacked: 0, rates: (0, 0, 0), consumers: 0)
             queue.vhost = number < 30 ? "eu" : "us"
@@ -231,7 +222,7 @@ struct BrowserTests {
         }
         var state = try Fixture.console(monitor: Fixture.monitor(queues: queues))
         state.settings.actionLog = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
-        _ = state.press(["*", "p"])
+        await state.plan(state.press(["*", "p"]), with: queues)
         var unseen = queues.map { "\($0.name) in vhost \($0.vhost)" }
         for _ in 0..<4 {
             unseen.removeAll(where: state.shows)
@@ -325,10 +316,10 @@ struct BrowserTests {
         queue.messageBytesReady = 20_000_000
         var state = try Fixture.console(columns: 120, rows: 40, monitor: Fixture.monitor(queues: [queue]))
         state.settings.actionLog = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
-        _ = await state.read(state.press(["p"]), queue)
+        _ = await state.plan(state.press(["p"]), with: [queue])
         let switching = state.press([.up, " "])
         #expect(state.press(["y"]).performed == nil, "the queue is read again first")
-        _ = await state.read(switching, queue)
+        _ = await state.plan(switching, with: [queue])
         #expect(
             state.prose.contains(
                 "will be saved to a copy, about 23M plus their headers: \(state.newCopiesDirectory ?? "")/invoices-"))
@@ -341,7 +332,7 @@ struct BrowserTests {
         _ = state.update(.performed(consoleOrder, .success(.moved(tally, by: order))), at: state.now)
         #expect(state.status?.text == "purge invoices: 20,000 messages saved and removed; u brings them back")
         for nextLine in [12_001, nil] {
-            _ = await state.read(state.press(["u"]), queue)
+            _ = await state.plan(state.press(["u"]), with: [queue])
             let undoing = state.press(["y"])
             let restore = try #require(undoing.order)
             #expect(

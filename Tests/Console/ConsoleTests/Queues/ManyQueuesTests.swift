@@ -195,12 +195,10 @@ func problemsOffThePage() throws {
     #expect(rig.names.count == 500)
 }
 
-@Test("a node without metrics is named, and a question before a purge tells how old its counts may be")
+@Test("a node without metrics is named")
 func missingNode() throws {
-    var rig = try CountingRig { $0.missing = [.init(node: "rabbit@mq-2", reason: "connection refused")] }
+    let rig = try CountingRig { $0.missing = [.init(node: "rabbit@mq-2", reason: "connection refused")] }
     #expect(rig.state.lines[2].contains("no metrics: ") && rig.state.lines[2].contains("mq-2"))
-    rig.type(" p")
-    #expect(rig.text.contains("31s"))
 }
 
 @Test("without Prometheus the order is refreshed seldom, and the rows on the screen every 5 s")
@@ -281,18 +279,19 @@ func keptSamplesAreRetried() throws {
 }
 
 @Test("a purge of marked queues counts the messages that they hold back, also among many queues")
-func heldBackAmongMany() throws {
+func heldBackAmongMany() async throws {
     var rig = try CountingRig { rig in
         rig.queues[1_999].type = "quorum"
         rig.queues[1_999].messages = 1_999 + 1_500
     }
-    rig.type(" p")
+    await rig.state.plan(rig.state.press([" ", " ", "p"]), with: rig.queues)
     #expect(rig.text.contains("May also delete: 1,500 messages"))
 }
 
-@Test("marked queues of which only the counts are known need a typed confirmation")
-func uncheckedMarks() throws {
+@Test("marked queues are read again for the question, however old their counts in the list are")
+func uncheckedMarks() async throws {
     var rig = try CountingRig { for place in $0.queues.indices { $0.queues[place].messagesReady = 0 } }
-    rig.type("*p")
-    #expect(rig.text.contains("queues not checked yet"))
+    for place in rig.queues.indices { rig.queues[place].messagesReady = 1 }
+    await rig.state.plan(rig.state.press(["*", "p"]), with: rig.queues)
+    #expect(rig.text.contains("500 ready will be deleted"))
 }

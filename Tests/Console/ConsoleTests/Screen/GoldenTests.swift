@@ -62,12 +62,13 @@ struct Screens {
     ]
 
     /// Every screen, in a theme.
-    static func frames(_ size: Size, theme: String = "dark") throws -> [(name: String, frame: Frame)] {
+    static func frames(_ size: Size, theme: String = "dark") async throws -> [(name: String, frame: Frame)] {
         var states: [(String, ConsoleState)] = []
         for screen in all {
             var state = try Fixture.console(
                 columns: size.columns, rows: size.rows, monitor: monitor(), panel: screen.panel)
-            _ = state.press(screen.keys)
+            let effects = state.press(screen.keys)
+            if state.dialog is ConfirmDialog, screen.panel == .queues { await state.plan(effects) }
             states.append((screen.name, state))
         }
         var board = try ContextFixture.board(size)
@@ -118,10 +119,10 @@ extension ObjectPoint {
 }
 
 @Test("goldens: the text of every panel and detail at three sizes", arguments: Screens.sizes)
-private func goldens(size: Size) throws {
+private func goldens(size: Size) async throws {
     let folder = Screens.folder.appending(path: "\(size.columns)x\(size.rows)")
     var unused = Set(try FileManager.default.contentsOfDirectory(atPath: folder.path))
-    for (name, frame) in try Screens.frames(size) {
+    for (name, frame) in try await Screens.frames(size) {
         let file = name.replacing(" ", with: "-") + ".txt"
         try expectGolden(frame.text, in: folder.appending(path: file))
         unused.remove(file)
@@ -130,8 +131,8 @@ private func goldens(size: Size) throws {
 }
 
 @Test("goldens: the colours of some screens, which use every style", arguments: ["dark", "mono"])
-private func goldensOfColours(theme: String) throws {
-    let all = try Screens.frames(Screens.sizes[0], theme: theme)
+private func goldensOfColours(theme: String) async throws {
+    let all = try await Screens.frames(Screens.sizes[0], theme: theme)
     let chosen = all.filter { Screens.coloured.contains($0.name) }
     let seen = chosen.map { "== \($0.name)\n" + $0.frame.looks }.joined()
     try expectGolden(seen, in: Screens.folder.appending(path: "colours-\(theme).txt"))

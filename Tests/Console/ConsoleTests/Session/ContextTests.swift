@@ -115,9 +115,9 @@ import WarrenTerminal
     func busy() throws {
         var state = try ContextFixture.console()
         let queue = QueueID(vhost: "/", name: "mail")
-        state.bulkRun = BulkRun([.purgeQueue(queue)], verb: "purge", undo: nil)
+        state.bulkRun = BulkRun(.all([.purgeQueue(queue), .purgeQueue(QueueID(vhost: "/", name: "orders"))]))
         #expect(
-            state.switchContext(to: "staging").isEmpty && state.status?.text.contains("purge is at 0 of 1") == true)
+            state.switchContext(to: "staging").isEmpty && state.status?.text.contains("purge is at 0 of 2") == true)
         state.bulkRun = nil
         state.monitor.probe = ProbeReading(queue, at: 0)
         #expect(
@@ -141,11 +141,14 @@ import WarrenTerminal
 
     @Test("quitting on a remote context asks first while the embedded broker runs")
     func quitting() throws {
-        let embedded = try Fixture.console(monitor: Fixture.monitor(capabilities: .embedded(version: "1")))
+        var monitor = Fixture.monitor(capabilities: .embedded(version: "1"))
+        monitor.overview.value?.queueTotals.messages = Measured(200)
+        let embedded = try Fixture.console(monitor: monitor)
         var state = try ContextFixture.console()
         state.others = OtherBrokers([embedded])
         #expect(!state.press(["q"]).contains(.quit))
         #expect(state.lines.contains { $0.contains("The broker runs in this process: 9 connections") })
+        #expect(state.shows("deletes") && state.shows("--data"))
     }
 
     @Test(

@@ -163,6 +163,19 @@ extension ConsoleState {
         return next
     }
 
+    /// Answers each reading among some effects with the plan that a broker with these queues gives.
+    @discardableResult
+    mutating func plan(
+        _ effects: [Effect], with queues: [QueueInfo] = Fixture.queues(step: 0), version: String = "4.3.6"
+    ) async -> [Effect] {
+        let source = PlanSource(FixtureEndpoint(version: version, readable: queues, queueList: queues))
+        var next: [Effect] = []
+        for case .reread(let ticket, let consoleOrder) in effects {
+            next += update(.reread(ticket, await consoleOrder.order.readConsequences(source)), at: now)
+        }
+        return next
+    }
+
     /// Presses keys, and answers the check that they start: it finds no side effects.
     mutating func pressAndCheck(_ keys: [Key]) -> [Effect] { answer(press(keys)) }
 

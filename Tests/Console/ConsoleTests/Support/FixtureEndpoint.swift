@@ -11,9 +11,12 @@ struct FixtureEndpoint: Inspecting {
     var nodeList = Fixture.nodes
     var channelList = Fixture.channels
     var totals = Fixture.overview(step: 0)
+    var user: EndpointUser?
 
     func capabilities() -> EndpointCapabilities {
-        EndpointCapabilities(product: .rabbitMQ, version: version, hasPolicies: !policyList.isEmpty)
+        var broker = EndpointCapabilities(product: .rabbitMQ, version: version, hasPolicies: !policyList.isEmpty)
+        broker.user = user
+        return broker
     }
 
     func overview() -> Overview { totals }

@@ -118,7 +118,7 @@ private struct TopologyRun {
             try await compare()
         }
         let deletion = ConsoleOrder.deleteVhost(topology.vhost)
-        let words = try await deletion.order.readConsequences(endpoint).get().describe("")
+        let words = try await deletion.order.readConsequences(PlanSource(endpoint)).get().describe("")
         try require(words[0].hasPrefix(expected.queues.count.counting("queue")), "the dialog says \(words)")
         try require(
             words[1].hasPrefix(expected.clients.count.counting("connection")), "the dialog says \(words)")
@@ -172,7 +172,7 @@ private struct TopologyRun {
         let isRefusable = mayFail || names.contains { [".", ".."].contains($0) }
         do throws(EndpointError) {
             let radius = try await reread { () throws(EndpointError) in
-                try await consoleOrder.order.readConsequences(endpoint).get()
+                try await consoleOrder.order.readConsequences(PlanSource(endpoint)).get()
             }
             history += radius.effects.sentences
             let result = try await consoleOrder.order.run(context).get()
@@ -328,7 +328,7 @@ private struct TopologyRun {
         if deletes, tally.problem == nil { return expected.remove(queue: queue) }
         expected = before
         expected.add(-tally.moved, to: queue)
-        guard tally.moved > 0, !deletes, let restore = radius.undo?.consoleOrders.last else { return }
+        guard tally.moved > 0, !deletes, let restore = radius.undos[id(queue)]?.consoleOrder.steps.last else { return }
         try await compare()
         if case .moved(let back, _)? = try await change(restore, mayFail: true)?.result {
             expected.add(back.moved, to: queue)
@@ -340,11 +340,11 @@ private struct TopologyRun {
         let deletion = ConsoleOrder.deleteQueue(id(queue), ifEmpty: false, ifUnused: false)
         guard let radius = try await change(deletion, on: [queue])?.radius else { return }
         expected.remove(queue: queue)
-        guard undoes, let undo = radius.undo else { return }
+        guard undoes, let undo = radius.undos[id(queue)] else { return }
         let names = [queue] + radius.effects.bindings.flatMap { [$0.source, $0.destination] }
         guard Set(names).isDisjoint(with: [".", ".."]) else { return }
         try await compare()
-        for step in undo.consoleOrders { try await change(step) }
+        for step in undo.consoleOrder.steps { try await change(step) }
         expected.exchanges = before.exchanges
         expected.bindings = before.bindings
         expected.queues[queue] = VhostContents.Queue()

@@ -133,11 +133,11 @@ extension Form {
             ], at: now
         ) { fields throws(Problem) in
             for field in fields { try check(expression: field.text, field: field.key) }
-            return .setPermission(
-                PermissionInfo(
-                    user: cell.user.name, vhost: cell.vhost, configure: fields[.configure].text,
-                    write: fields[.write].text,
-                    read: fields[.read].text))
+            let permission = PermissionInfo(
+                user: cell.user.name, vhost: cell.vhost, configure: fields[.configure].text, write: fields[.write].text,
+                read: fields[.read].text)
+            return ConsoleOrder.setPermission(permission).replacing(
+                Baseline(.permission(permission), replacing: currentPermission.map(Setting.permission)))
         }
     }
 
@@ -163,11 +163,12 @@ extension Form {
             // No name counts as taken, because the form may replace the permission for an exchange that has one.
             try check(newName: fields[.exchange].text, field: .exchange, of: "topic exchange", taken: [])
             for key in [FieldKey.write, .read] { try check(expression: fields[key].text, field: key) }
-            return .setTopicPermission(
-                TopicPermissionInfo(
-                    user: cell.user.name, vhost: cell.vhost, exchange: fields[.exchange].text,
-                    write: fields[.write].text,
-                    read: fields[.read].text))
+            let topic = TopicPermissionInfo(
+                user: cell.user.name, vhost: cell.vhost, exchange: fields[.exchange].text, write: fields[.write].text,
+                read: fields[.read].text)
+            let original = cell.topics.first { $0.exchange.exact == topic.exchange.exact }
+            return ConsoleOrder.setTopicPermission(topic).replacing(
+                Baseline(.topicPermission(topic), replacing: original.map(Setting.topicPermission)))
         }
     }
 

@@ -1,5 +1,5 @@
 import WarrenBasics
-internal import WarrenChanges
+import WarrenChanges
 package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit

@@ -1,6 +1,6 @@
 package import WarrenChanges
 package import WarrenConsoleKit
-internal import WarrenManagementModel
+import WarrenManagementModel
 package import WarrenMonitor
 
 extension ListedUser {

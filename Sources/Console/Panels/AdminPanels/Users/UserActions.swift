@@ -55,6 +55,13 @@ extension ConsoleOrder {
             }, creates: .user(change.name))
     }
 
+    /// Like ``setUser(_:)``, for a form that began with the tags of `original`.
+    fileprivate static func setUser(_ change: UserChange, replacing original: ListedUser?) -> ConsoleOrder {
+        guard let original, !change.keepsTags else { return setUser(change) }
+        func user(_ tags: [String]) -> Setting { .user(UserInfo(name: change.name, tags: tags)) }
+        return setUser(change).replacing(Baseline(user(change.tags), replacing: user(original.tags)))
+    }
+
     static func deleteUser(_ name: String, isLogin: Bool) -> ConsoleOrder {
         ConsoleOrder(.deleteUser(name, isLogin: isLogin), removes: .user(name))
     }
@@ -70,7 +77,7 @@ extension Form {
         guard let existingUser, existingUser.name.exact == state.login.exact else {
             // This is not the console's own login, so the change is sent without a confirmation.
             return Form(title, verb: verb, fields: fields, at: state.now) { fields throws(Problem) in
-                .setUser(try userChange(fields, existingUser, taken: takenNames))
+                .setUser(try userChange(fields, existingUser, taken: takenNames), replacing: existingUser)
             }
         }
         let warning = "This console is logged in as \(existingUser.name)."
@@ -78,7 +85,8 @@ extension Form {
             fields throws(Problem) in
             let change = try userChange(fields, existingUser, taken: takenNames)
             let locksConsoleOut = !change.lockOutWarnings.isEmpty
-            return { _ in [locksConsoleOut ? .confirm(.setUser(change)) : .send(.setUser(change))] }
+            let order = ConsoleOrder.setUser(change, replacing: existingUser)
+            return { _ in [locksConsoleOut ? .confirm(order) : .send(order.confirmed(after: BlastRadius { _ in [] }))] }
         }
     }
 

@@ -92,7 +92,9 @@ extension Form {
             let limits = try LimitChanges(fields, ListedVhost.limitNames, of: name, known: existingVhost?.limits ?? [:])
             // What the user has not changed is not written: another administrator may have changed it meanwhile.
             let changesMetadata = canEditMetadata && metadata != existingVhost?.info.editableMetadata
-            return .setVhost(name, changesMetadata ? metadata : nil, limits, isNew: isNew)
+            let order = ConsoleOrder.setVhost(name, changesMetadata ? metadata : nil, limits, isNew: isNew)
+            guard changesMetadata, let original = existingVhost?.info.editableMetadata else { return order }
+            return order.replacing(Baseline(.vhost(metadata), replacing: .vhost(original)))
         }
     }
 

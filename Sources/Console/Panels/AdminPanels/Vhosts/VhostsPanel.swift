@@ -1,7 +1,7 @@
 import WarrenBasics
 package import WarrenChanges
 import WarrenConsoleKit
-internal import WarrenManagementModel
+import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit
 import WarrenQueuePanels

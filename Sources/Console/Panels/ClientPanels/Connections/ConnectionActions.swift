@@ -31,13 +31,8 @@ extension Action {
                 ConsoleOrder.closeConnection($0.connection, of: $0.name, reason: "closed by hand")
             }
             guard changes.count > 1 else { return state.act(on: changes.first) { [.confirm($0)] } }
-            let closeAll = BulkDialog.Variant(consoleOrders: changes) { _ in
-                [BlastRadius.closingCaveat]
-            }
-            var question = BulkDialog(
-                "Close \(changes.count.counting("connection"))?", button: "Close", closeAll, at: state.now)
-            question.objects = clients.map { "\($0.name) (user \($0.user ?? Figures.notProvided))" }
-            return [.confirmAll(question)]
+            let lines = clients.map { "\($0.name) (user \($0.user ?? Figures.notProvided))" }
+            return [.confirm(.all(changes, summary: [BlastRadius.closingCaveat], lines: lines))]
         })
 }
 

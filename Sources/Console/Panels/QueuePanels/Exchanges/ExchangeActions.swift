@@ -1,5 +1,5 @@
 import WarrenBasics
-package import WarrenChanges
+import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel

@@ -3,14 +3,15 @@ import WarrenBasics
 package import WarrenChanges
 import WarrenConfig
 package import WarrenManagementModel
-package import WarrenMessagesModel
+import WarrenMessagesModel
 package import WarrenPanelKit
 import WarrenTerminal
 
 extension ConsoleOrder {
     /// Adjusts a purge or deletion that kept a copy to what actually happened: the queue may not have been deleted, and
     /// there may be no messages to restore.
-    package func adjusted(to tally: MoveTally) -> ConsoleOrder {
+    package func adjusted(to result: OrderResult) -> ConsoleOrder {
+        guard case .moved(let tally, _) = result else { return self }
         var consoleOrder = self
         // After a problem, assume that the queue still exists. The undo then needs only its last step, the restore.
         if tally.problem != nil, let restore = undo?.steps.last {
@@ -24,21 +25,25 @@ extension ConsoleOrder {
     /// This purge or deletion, changed to move the messages into `copy` first.
     func keeping(_ copy: QueueCopy) -> ConsoleOrder {
         var withCopy = ConsoleOrder.move(copy.order)
-        withCopy.order = order.kind == .purge ? copy.purge : copy.delete(inPlaceOf: order)
+        withCopy.order = order.kind == .purge ? copy.purge : copy.deletion
         withCopy.removes = removes
         return withCopy
     }
 
     /// Adds the option "keep a copy" to the confirmation of this purge or deletion, unless `copy` is nil.
-    func offeringCopy(_ copy: QueueCopy?) -> ConsoleOrder {
-        guard let copy else { return self }
+    func offeringCopy(_ copy: QueueCopy?) -> ConsoleOrder { copy.map { offeringCopies(by: keeping($0)) } ?? self }
+
+    /// Adds the option "keep a copy", which leads to `alternative` and back.
+    func offeringCopies(by alternative: ConsoleOrder) -> ConsoleOrder {
         var offer = self
         let label = QueueCopy.label
         offer.options.append(
             Option(label: label, isOn: false, isCondition: false) {
-                var withCopy = keeping(copy)
-                // Turning the option off again leads back to this order.
-                withCopy.options = [Option(label: label, isOn: true, isCondition: false) { offeringCopy(copy) }]
+                var withCopy = alternative
+                withCopy.omission = omission
+                withCopy.options = [
+                    Option(label: label, isOn: true, isCondition: false) { offeringCopies(by: alternative) }
+                ]
                 return withCopy
             })
         return offer
@@ -46,9 +51,9 @@ extension ConsoleOrder {
 }
 
 extension Undo {
-    /// The steps as the console sends them. A restore shows its progress, like any other move.
-    package var consoleOrders: [ConsoleOrder] {
-        steps.map { step in step.restore.map { .move($0) } ?? ConsoleOrder(step) }
+    /// The undo as the console sends it. A restore shows its progress, like any other move.
+    package var consoleOrder: ConsoleOrder {
+        ConsoleOrder(self, steps: steps.map { step in step.restore.map { .move($0) } ?? ConsoleOrder(step) })
     }
 }
 

@@ -22,7 +22,7 @@ extension Form {
             "Move messages of \(queue.name)", verb: "Start",
             fields: targetFields(in: queue.vhost, sendsBack: sendsBack) + [
                 .suggestion(.count, "all"), .text(.selection), .choice(.mode, MoveMode.allCases),
-            ] + safetyField(copies), at: now
+            ] + safetyField(copies) + [rateField], at: now
         ) { fields throws(Problem) in
             let isCopy = fields[.mode].chosen(MoveMode.self) != .move
             var order = MoveOrder(from: queue, to: try target(fields, from: queue), keeps: isCopy)
@@ -35,7 +35,10 @@ extension Form {
             }
             order.count = count
             order.safetyCopies = safetyCopies(copies, fields)
-            guard order.target == .origin else { return ConsoleOrder.move(order).withPreview }
+            try setRate(of: &order, from: fields)
+            // A slow move cannot hold its messages for a review.
+            if order.target == .origin, order.rate != nil { order.isReviewed = false }
+            guard order.target == .origin, order.isReviewed else { return ConsoleOrder.move(order).withPreview }
             // Each message names its own origin, so the messages must be read before the move can be confirmed.
             let readingOrder = order.look
             return ConsoleOrder.browse(readingOrder, ticket, for: order).withPreview
@@ -64,7 +67,8 @@ extension Form {
         let modes: [MoveMode] = isHeld ? MoveMode.allCases : [.copy]
         var formFields = targetFields(in: choice.from.vhost, to: suggestedTarget, sendsBack: sendsBack)
         formFields.append(.choice(.mode, modes))
-        if isHeld { formFields += safetyField(copies) }
+        // Held messages must not wait for a rate, because the broker's consumer timeout would requeue them.
+        formFields += isHeld ? safetyField(copies) : [rateField]
         return Form(title, verb: "Start", fields: formFields, at: now) { fields throws(Problem) in
             // A message that is held from a queue may not be sent to that same queue, unless its body was edited.
             let forbiddenTarget = body == nil && isHeld ? choice.from : nil
@@ -72,6 +76,7 @@ extension Form {
             let isCopy = fields[.mode].chosen(MoveMode.self) != .move
             var order = choice.order(to: target, keeps: isCopy, body: body)
             order.safetyCopies = safetyCopies(copies, fields)
+            try setRate(of: &order, from: fields)
             return .move(order, heldBy: choice.holder, summary: summary).restoring(choice, notes: notes).withPreview
         }.overAMQP.about(summary)
     }
@@ -105,6 +110,18 @@ extension Form {
     /// The directory for safety copies, `copies`, unless the user has turned them off in the form.
     static func safetyCopies(_ copies: String?, _ fields: [Field]) -> String? {
         fields[.safetyCopy].isOn ? copies : nil
+    }
+
+    private static let rateField = Field.text(.rate).hint("Messages a second; empty for as fast as possible.")
+
+    private static func setRate(of order: inout MoveOrder, from fields: [Field]) throws(Problem) {
+        let text = fields[.rate].text
+        if text.isEmpty { return }
+        guard let rate = Int(text) else {
+            throw Problem(.rate, "enter a whole number of messages a second, or nothing")
+        }
+        order.rate = rate
+        if let problem = order.rateProblem { throw Problem(.rate, problem) }
     }
 
     private static let maxFilterBytes = 500

@@ -1,4 +1,4 @@
-internal import WarrenChanges
+import WarrenChanges
 package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit

@@ -1,4 +1,4 @@
-package import WarrenChanges
+import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel
@@ -113,7 +113,8 @@ extension Form {
             if policy.ref != existingPolicy?.ref, allPolicies.contains(where: { $0.ref == policy.ref }) {
                 throw Problem(.name, "this \(policy.ref.noun) already exists; select it to edit it")
             }
-            return .setPolicy(policy)
+            let original = policy.ref == existingPolicy?.ref ? existingPolicy : nil
+            return ConsoleOrder.setPolicy(policy).replacing(Baseline(policy, replacing: original))
         }
     }
 

@@ -1,4 +1,4 @@
-internal import WarrenChanges
+import WarrenChanges
 import WarrenManagementModel
 import WarrenPattern
 

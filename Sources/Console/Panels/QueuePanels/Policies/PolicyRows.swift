@@ -1,5 +1,5 @@
 import WarrenBasics
-internal import WarrenChanges
+import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel

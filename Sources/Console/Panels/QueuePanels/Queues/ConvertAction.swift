@@ -17,7 +17,7 @@ extension Action {
             guard state.actsOnMarks else {
                 return state.act(on: state.targetQueue) { [.confirm(state.conversion(of: $0))] }
             }
-            return [.confirmAll(state.conversions)]
+            return [.confirm(state.conversions)]
         })
 }
 
@@ -41,25 +41,17 @@ extension PanelContext {
         .convert(Conversion.order(for: id, safetyCopies: newCopiesDirectory))
     }
 
-    /// The confirmation for converting the marked queues. Those that cannot be converted are left out.
-    fileprivate var conversions: BulkDialog {
-        let markedQueues = markedRows.compactMap(\.queue)
-        let skippedQueues = markedQueues.compactMap { queue in
-            QueueCheck.convertible.refusal(queue, self).map { "\(queue.name) (\($0))" }
-        }
-        let convertibleQueues = markedQueues.filter { QueueCheck.convertible.refusal($0, self) == nil }
+    /// Converts the marked queues. Those that cannot be converted are left out.
+    fileprivate var conversions: ConsoleOrder {
+        let (queues, omission) = markedQueues(passing: [.convertible])
         // Replace the temporary queue of an interrupted conversion with the original, so that it is converted only
         // once.
-        let ids = Set(convertibleQueues.map { ConversionNames($0.id).queue }).sorted()
-        let variant = BulkDialog.Variant(
-            consoleOrders: ids.map(conversion),
-            words: { _ in
-                [
-                    "Converts them to quorum queues, one after another. Each keeps its name, its bindings and its messages."
-                ]
-                    + (skippedQueues.isEmpty ? [] : ["Left out: \(Figures.some(skippedQueues))."])
-            })
-        return BulkDialog("Convert \(ids.count.counting("queue"))?", button: "Convert", variant, at: now)
+        let ids = Set(queues.map { ConversionNames($0.id).queue }).sorted()
+        let summary =
+            "Converts them to quorum queues, one after another. Each keeps its name, its bindings and its messages."
+        var order = ConsoleOrder.all(ids.map(conversion), summary: [summary])
+        order.omission = omission
+        return order
     }
 }
 

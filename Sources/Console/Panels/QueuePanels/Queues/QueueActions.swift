@@ -71,103 +71,19 @@ extension PanelContext {
                 return [.confirm(change.consoleOrder(id, offering: offeredCopy))]
             }
         }
-        return [.confirmAll(bulkQuestion(change, checks))]
+        return [.confirm(orderForMarkedQueues(change, checks))]
     }
 
-    /// The confirmation for purging or deleting the marked queues. It mentions the queues that cannot be changed, which
-    /// are left out.
-    private func bulkQuestion(_ change: QueueChange, _ checks: [QueueCheck]) -> BulkDialog {
-        func refusal(_ queue: QueueInfo) -> String? { checks.compactMap { $0.refusal(queue, self) }.first }
-        let markedQueues = markedRows.compactMap(\.queue)
-        let eligibleQueues = markedQueues.filter { refusal($0) == nil }
-        let firstRefused = markedQueues.first { refusal($0) != nil }
-        let totals = MessageTotals(of: eligibleQueues)
-        let count = eligibleQueues.count.counting("queue")
-        let loss = totals.lossText(of: change)
-        let heldBackSentences = BlastRadius.sentences(heldBack: totals.heldBack, isPurge: change == .purge)
-        var refusalSentences: [String] = []
-        if let firstRefused, let reason = refusal(firstRefused) {
-            let otherRefusedCount = markedQueues.count - eligibleQueues.count - 1
-            let more = otherRefusedCount > 0 ? ", and \(otherRefusedCount.grouped) more" : ""
-            refusalSentences.append("Left out: \(firstRefused.name) (\(reason))\(more).")
-        }
-        let extraSentences = heldBackSentences + refusalSentences
+    /// Purges or deletes the marked queues, except for those that fail a check. It offers to keep copies unless these are
+    /// not allowed, or one of the queues is a stream.
+    private func orderForMarkedQueues(_ change: QueueChange, _ checks: [QueueCheck]) -> ConsoleOrder {
+        let (queues, omission) = markedQueues(passing: checks)
+        var order = ConsoleOrder.all(queues.map { change.consoleOrder($0.id) })
+        order.omission = omission
 
-        let ids = eligibleQueues.map(\.id)
-        let typingReason = reasonForTypedConfirmation(of: eligibleQueues, totals)
-        let withoutCopies = BulkDialog.Variant(
-            consoleOrders: ids.map { change.consoleOrder($0) }, typingReason: typingReason
-        ) {
-            age in ["\(loss) (as listed \(age) ago)."] + extraSentences
-        }
-        let verb = change.rawValue.capitalizedFirst
-        var question = BulkDialog(
-            "\(verb) \(count)?", button: verb, withoutCopies,
-            keepingCopies: keepingCopies(change, eligibleQueues, refusalSentences: refusalSentences),
-            listedAt: monitor.queuesCountedAt, at: now)
-        question.objects = eligibleQueues.map { queue in
-            "\(queue.name) in vhost \(queue.vhost): \(queue.messagesReady.map(\.grouped) ?? "an unknown number") ready"
-        }
-        return question
-    }
-
-    /// Why the user must type to confirm a change of these queues; nil if a key press is enough.
-    private func reasonForTypedConfirmation(of queues: [QueueInfo], _ totals: MessageTotals) -> String? {
-        if totals.uncountedQueues > 0 { return "No message count for \(totals.uncountedQueues.counting("queue"))" }
-        // The counts come from the broker, so let an overflow wrap rather than trap.
-        let messageCount = totals.ready &+ totals.unacked &+ totals.heldBack
-        if messageCount > BlastRadius.typedNameLimit { return "Many messages" }
-        // On a broker with many queues, a row may have only its counts. Such a queue might be a stream, or hold delayed
-        // messages.
-        let uncheckedCount = queues.count { monitor.hasOnlyCounts(of: $0.id) }
-        return uncheckedCount > 0 ? "\(uncheckedCount.counting("queue")) not checked yet" : nil
-    }
-
-    /// The variant of the bulk purge or deletion that first saves each queue's messages to a file. Nil if such copies
-    /// are not allowed, or if one of the queues is a stream.
-    private func keepingCopies(_ change: QueueChange, _ queues: [QueueInfo], refusalSentences: [String]) -> BulkDialog
-        .Variant?
-    {
         let copies = queues.compactMap { $0.isStream ? nil : copy(of: $0.id) }
-        guard copies.count == queues.count, let directory = copies.first?.directory else { return nil }
-        var sentences = [
-            "Each queue's ready messages are saved to a copy in \(directory). "
-                + "\(keyName(of: .copies)) lists and restores them.",
-            change == .purge
-                ? "A message leaves its queue only after it is written to disk. Unacked messages stay."
-                : "A queue is deleted only if it then has no ready or unacked messages and no consumers.",
-        ]
-        // RabbitMQ has no `if-empty` for a quorum queue, so a message can arrive between the check and the deletion.
-        if change == .delete, queues.contains(where: { $0.type == .quorum }) {
-            sentences.append("A message that is published to a quorum queue at the last moment is lost.")
-        }
-        return BulkDialog.Variant(consoleOrders: copies.map(change.consoleOrder(keeping:))) { [sentences] _ in
-            sentences + refusalSentences
-        }
-    }
-}
-
-/// The messages in the queues of a bulk purge or deletion.
-private struct MessageTotals {
-    let ready: Int
-    let unacked: Int
-    /// The delayed messages and dead letters, which are neither ready nor unacked.
-    let heldBack: Int
-    /// The number of queues for which the broker has reported no counts.
-    let uncountedQueues: Int
-
-    init(of queues: [QueueInfo]) {
-        ready = queues.reduce(0) { $0 &+ ($1.messagesReady ?? 0) }
-        unacked = queues.reduce(0) { $0 &+ ($1.messagesUnacknowledged ?? 0) }
-        heldBack = queues.reduce(0) { $0 &+ $1.heldBack }
-        uncountedQueues = queues.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
+        guard copies.count == queues.count else { return order }
+        return order.offeringCopies(by: .all(copies.map(change.consoleOrder(keeping:))))
     }
 
-    /// Says how many messages the change destroys. The figures are lower bounds if some queues have no counts.
-    func lossText(of change: QueueChange) -> String {
-        func figure(_ count: Int) -> String { (uncountedQueues > 0 ? "at least " : "") + count.grouped }
-        return change == .purge
-            ? "Purges \(figure(ready)) ready; \(figure(unacked)) unacked stay"
-            : "Deletes the queues with \(figure(ready)) ready and \(figure(unacked)) unacked"
-    }
 }

@@ -1,6 +1,7 @@
+import WarrenBasics
 import WarrenChanges
 import WarrenDiagnosis
-package import WarrenManagementModel
+import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
 
@@ -42,4 +43,20 @@ struct QueueCheck: Sendable {
 
     /// A check that refuses streams. `reason` tells the user why the action does not work on a stream.
     static func noStream(_ reason: String) -> QueueCheck { QueueCheck { queue, _ in queue.isStream ? reason : nil } }
+}
+
+extension PanelContext {
+    /// The marked queues that pass all checks, and a sentence about the others.
+    func markedQueues(passing checks: [QueueCheck]) -> (queues: [QueueInfo], omission: String?) {
+        var queues: [QueueInfo] = []
+        var omitted: [String] = []
+        for queue in markedRows.compactMap(\.queue) {
+            if let reason = checks.lazy.compactMap({ $0.refusal(queue, self) }).first {
+                omitted.append("\(queue.name) (\(reason))")
+            } else {
+                queues.append(queue)
+            }
+        }
+        return (queues, omitted.isEmpty ? nil : "Left out: \(Figures.some(omitted, limit: 2)).")
+    }
 }

@@ -1,0 +1,113 @@
+internal import NIOCore
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+
+/// The messages of a queue, for a move that must limit what is on its way: because a requeue could drop a message, or
+/// because the move has a rate. A round is requested only when the one before is at the target or in the safety copy.
+final class RoundSource: MoveSource {
+    /// With a rate, a round has the messages of this many seconds.
+    private static let secondsPerRound = 2
+
+    private let order: MoveOrder
+    private let channel: ClientChannel
+    private let reader: RoundReader
+    private let safety: SafetyCopy
+    /// The queue's counts when the move began.
+    private let start: QueueLength
+    private let state: NIOLoopBoundBox<State>
+
+    private struct State {
+        var isInRound = false
+        var isExhausted = false
+        /// The acknowledgements that wait for the end of the round.
+        var deferred: [MoveLedger.Acknowledgement] = []
+    }
+
+    /// `order` is that of the plan, with its count reduced to what the source has and the target can take.
+    init(_ order: MoveOrder, _ plan: MovePlan, on channel: ClientChannel, safety: SafetyCopy, start: QueueLength) {
+        self.order = order
+        self.channel = channel
+        self.safety = safety
+        self.start = start
+        reader = RoundReader(plan, on: channel, consumerTagPrefix: QueueSource.consumerTag + ".")
+        state = .makeBoxSendingValue(State(), eventLoop: channel.eventLoop)
+    }
+
+    var isExhausted: Bool { state.value.isExhausted }
+    var isDelivering: Bool { state.value.isInRound }
+    var readyAtStart: Int? { start.ready }
+    var receivedBytes: Int { channel.receivedBodyBytes }
+
+    func begin(for run: MoveRun) async throws(ClientError) {
+        channel.onLoop { [reader] channel in
+            channel.onDelivery = { delivery in
+                run.receive(delivery)
+                reader.recordDelivery(bytes: delivery.body.count)
+            }
+            channel.reportEvents(to: run)
+        }
+    }
+
+    func supply(_ run: MoveRun) {
+        guard !state.value.isInRound, !isExhausted, run.isReadyForRound else { return }
+        let staying = run.progress.tally.held(by: order)
+        let unread = (order.selection.isEmpty ? order.count : start.ready) - reader.received
+        let paced = order.rate.map { $0 * Self.secondsPerRound } ?? .max
+        let size = min(unread, order.prefetch - staying, paced, reader.roundLimit(forBytes: HoldStatus.maxBytes))
+        guard size > 0 else {
+            state.value.isExhausted = true
+            if unread > 0, !order.holdsMessages { run.end(because: QueueSource.blockage(by: staying)) }
+            return
+        }
+
+        state.value.isInRound = true
+        Task {
+            let result = await readRound(of: size)
+            run.executeOnLoop { [self] in finishRound(result, for: run) }
+        }
+    }
+
+    private enum RoundResult {
+        case ended(RoundReader.End)
+        case copyFailed(MessageFileError)
+        case linkFailed(ClientError)
+    }
+
+    private func readRound(of size: Int) async -> RoundResult {
+        if let failure = await safety.flush() { return .copyFailed(failure) }
+        do { return .ended(try await reader.read(size)) } catch { return .linkFailed(error) }
+    }
+
+    private func finishRound(_ result: RoundResult, for run: MoveRun) {
+        state.value.isInRound = false
+        for ack in exchange(&state.value.deferred, with: []) { acknowledge(ack.tag, multiple: ack.multiple) }
+        switch result {
+        case .ended(.complete): break
+        case .ended(.queueIsEmpty): state.value.isExhausted = true
+        case .ended(.stalled(let reason)): run.end(because: reason)
+        case .copyFailed(let failure): run.end(after: failure)
+        case .linkFailed(let error): run.fail(error)
+        }
+        run.advance()
+    }
+
+    func stop(for run: MoveRun) async throws(ClientError) { await run.wait { [self] in !state.value.isInRound } }
+
+    func acknowledge(_ tag: UInt64, multiple: Bool) {
+        if state.value.isInRound {
+            state.value.deferred.append(MoveLedger.Acknowledgement(tag: tag, multiple: multiple))
+        } else {
+            channel.acknowledge(tag, multiple: multiple)
+        }
+    }
+
+    func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
+        try await channel.endMove(from: order.from.name, puttingBack: held, safety)
+    }
+
+    func finish(_ tally: inout MoveTally) {
+        if channel.failure != nil { safety.recordUnreceived(reader.outstanding) }
+        channel.complete(&tally, of: order, start: start)
+    }
+}

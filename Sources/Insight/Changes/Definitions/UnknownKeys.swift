@@ -1,0 +1,48 @@
+import WarrenManagementModel
+
+/// The keys of a definitions file that neither Warren nor a broker would read. Some exports of rabbitmqadmin 2 have
+/// `apply_to` and `virtual_hosts`.
+struct UnknownKeys: Hashable, Sendable {
+    static let ofPolicy = ["vhost", "name", "pattern", "apply-to", "priority", "definition"]
+    /// The keys of the items in each list. Nil where brokers add keys of their own.
+    private static let known: [String: [String]?] = [
+        "policies": ofPolicy,
+        "queues": ["vhost", "name", "type", "durable", "auto_delete", "exclusive", "arguments"],
+        "exchanges": ["vhost", "name", "type", "durable", "auto_delete", "internal", "arguments"],
+        "bindings": [
+            "vhost", "source", "destination", "destination_type", "routing_key", "arguments", "properties_key",
+        ],
+        "parameters": ["vhost", "component", "name", "value"],
+        "global_parameters": ["name", "value"],
+        "permissions": ["user", "vhost", "configure", "write", "read"],
+        "topic_permissions": ["user", "vhost", "exchange", "write", "read"],
+        "users": nil, "vhosts": nil, "limits": nil,
+    ]
+
+    /// Each key once, such as "virtual_hosts" or "apply_to in policies".
+    private(set) var paths: [String] = []
+    /// An unknown key of each policy that has one, by the policy's name.
+    private(set) var byPolicy: [String: String] = [:]
+
+    init() {}
+
+    /// At the top level only lists count, because an export also describes its broker in texts that define nothing.
+    init(in file: [String: JSONValue]) {
+        var found: Set<String> = []
+        for case (let list, .array(let items)) in file where !items.isEmpty {
+            guard let entry = Self.known[list] else {
+                found.insert(list)
+                continue
+            }
+            guard let keys = entry else { continue }
+            for case .object(let item) in items {
+                let unknown = item.keys.filter { !keys.contains($0) }
+                found.formUnion(unknown.map { "\($0) in \(list)" })
+                if list == "policies", let name = item["name"]?.stringValue, let key = unknown.min() {
+                    byPolicy[name] = key
+                }
+            }
+        }
+        paths = found.sorted()
+    }
+}

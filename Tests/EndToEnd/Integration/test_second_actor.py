@@ -1,0 +1,284 @@
+"""A change loses only what its question has named, even if another client acts at a random moment after the plan.
+
+Each case fills a queue, starts a random change over a slow link, and lets a second actor publish, subscribe, set a policy, cut
+the link or send a signal: either while the question is open, or after a random share of the bytes. At the end, each message
+must be in a queue, in a file or with a consumer. The others must be covered by `Case.allowance`.
+
+A failure names its case; `--seed CASE --rounds 1` replays it.
+"""
+import collections
+import concurrent.futures
+import contextlib
+import json
+import random
+import re
+import signal
+import time
+
+import pika
+import pytest
+
+from brokers import eventually
+from link import Wire
+from live import LiveClient
+from place import Place
+from terminal import Console
+
+MAX_LOST_BY_LINK, MAX_LOST_BY_LIMIT = 50, 1_000
+# A count that has grown by no more than this does not change the question.
+TOLERATED_GROWTH = 1.25
+BODY_BYTES, TRANSFER_SECONDS, HANDSHAKE_BYTES = 300, 2, 1_500
+CTRL_D, UP, ESC = "\x04", "\x1bOA", "\x1b"
+
+COMMANDS = {
+    "purge": ["queues", "purge", "source"],
+    "purge with a copy": ["queues", "purge", "source", "--keep-copy"],
+    "move": ["messages", "move", "source", "--to", "target"],
+    "move at a rate": ["messages", "move", "source", "--to", "target", "--rate", "1000"],
+    "move some": ["messages", "move", "source", "--to", "target", "--only", "7"],
+    "send back": ["messages", "move", "source", "--to-origin"],
+    "save": ["messages", "save", "source", "{folder}/saved.jsonl"],
+    "take": ["messages", "save", "source", "{folder}/saved.jsonl", "--take"],
+    "convert": ["messages", "convert", "source"],
+}
+# In the console, `source` is marked together with an empty queue.
+KEYS = {"purge marked": "p", "purge marked with a copy": "p", "delete marked": CTRL_D, "delete marked with a copy": CTRL_D}
+DESTRUCTIVE = {"purge", "purge marked", "delete marked"}
+PUBLISHING = {"move", "move at a rate", "move some", "send back"}
+
+
+def number(pattern, text):
+    """The sum of the numbers that the pattern's group matches."""
+    return sum(int(digits.replace(",", "")) for digits in re.findall(pattern, " ".join(text.split())))
+
+
+class Subscriber(LiveClient):
+    """Records each message as it arrives, and acknowledges it a little later."""
+
+    def __init__(self, uri, queue):
+        super().__init__(uri, "subscriber")
+        self.queue, self.received = queue, []
+
+    def work(self, channel):
+        channel.basic_qos(prefetch_count=1)
+        for delivery, _, body in channel.consume(self.queue, inactivity_timeout=0.1):
+            if delivery:
+                self.received.append(body)
+            # With its prefetch used up, or after a silence, nothing is on its way.
+            if self.stopped.is_set():
+                return
+            if delivery:
+                channel.connection.sleep(0.02)
+                channel.basic_ack(delivery.delivery_tag)
+
+
+class Case:
+    def __init__(self, seed):
+        draw = self.draw = random.Random(seed)
+        self.seed = seed
+        self.action = draw.choice([*COMMANDS, *sorted(PUBLISHING), *KEYS])
+        # A fragile queue drops each message that is requeued.
+        self.kind = "classic" if self.action == "convert" else draw.choice(["classic", "quorum", "fragile", "fragile"])
+        self.count = draw.choice([0, 0, 30, 400] if self.action in DESTRUCTIVE else [30, 400, 3_000])
+        self.asks = self.action in KEYS or draw.random() < 0.7
+        actors = ["publish", "subscribe", "signal"] + ["cut", "cut", "signal"] * (self.action not in DESTRUCTIVE)
+        self.actor = draw.choice(actors + ["limit", "limit", "ttl"] * (self.action in PUBLISHING))
+        self.is_at_question = self.asks and self.actor not in ("cut", "signal") and draw.random() < 0.6
+        self.share = draw.random()
+        self.agrees_again = draw.random() < 0.5
+        # The last question that was confirmed, and what Warren said after it.
+        self.question, self.result = "", ""
+        self.sent, self.sent_late, self.consumers = set(), set(), []
+
+    def __str__(self):
+        moment = "at the question" if self.is_at_question else f"after {self.share:.0%}"
+        return f"--seed {self.seed}: {self.action} of {self.count} in a {self.kind} queue, {'asking' if self.asks else '--yes'}; {self.actor} {moment}"
+
+    def prepare(self, place):
+        place.declare("other", "classic")
+        place.declare("source", "classic" if self.kind == "classic" else "quorum", **{"delivery_limit": 0} if self.kind == "fragile" else {})
+        dead_letters = {"dead_letter_exchange": "", "dead_letter_routing_key": "source"} if self.action == "send back" else {}
+        place.declare("target", "classic", **dead_letters)
+        first_queue = "target" if self.action == "send back" else "source"
+        place.publish(first_queue, self.count, size=BODY_BYTES)
+        self.sent = {f"{first_queue} {index}" for index in range(self.count)}
+        if first_queue == "target":
+            place.read("target", self.count, then="reject")
+        place.wait("source", self.count)
+        place.wait_for_statistics("source", self.count)
+
+    def act(self, place, process, wire, stack):
+        if self.actor == "publish":
+            self.publish(place)
+        elif self.actor == "subscribe":
+            self.consumers.append(stack.enter_context(Subscriber(place.uri, "source")))
+            if self.is_at_question:
+                eventually(lambda: place.channel.queue_declare("source", passive=True).method.consumer_count, "the consumer")
+        elif self.actor == "limit":
+            # The limit itself drops nothing that the target has by now.
+            place.policy("limit", "^target$", {"max-length": place.ready("target") + self.draw.randrange(1, max(2, self.count // 2))})
+        elif self.actor == "ttl":
+            place.policy("ttl", "^target$", {"message-ttl": 1_000})
+        elif self.actor == "cut":
+            wire.cut()
+        else:
+            process.send_signal(self.draw.choice([signal.SIGINT, signal.SIGTERM, signal.SIGHUP]))
+
+    def publish(self, place):
+        confirmed = self.sent if self.is_at_question else self.sent_late
+        with place.connection.channel() as channel, contextlib.suppress(pika.exceptions.UnroutableError, pika.exceptions.NackError):
+            channel.confirm_delivery()
+            for index in range(self.draw.choice([1, 5, 200])):
+                channel.basic_publish("", "source", f"new {index}", pika.BasicProperties(delivery_mode=2), mandatory=True)
+                confirmed.add(f"new {index}")
+
+    def act_meanwhile(self, place, process, wire, stack, is_over):
+        """Acts once the chosen share of the bytes has arrived, unless the change is over before."""
+        moved_bytes = HANDSHAKE_BYTES if self.action in DESTRUCTIVE else self.count * BODY_BYTES
+        due = wire.received + self.share * moved_bytes
+        while wire.received < due and not is_over():
+            time.sleep(0.002)
+        self.act(place, process, wire, stack)
+
+    def confirm(self, question):
+        """Whether to agree. A second question is declined in half of the cases."""
+        if "Asking again" in question and not self.agrees_again:
+            return False
+        self.question = question
+        return True
+
+    def run_command(self, place, wire, stack):
+        words = [word.format(folder=place.folder) for word in COMMANDS[self.action]] + ["--yes"] * (not self.asks)
+        command = stack.enter_context(Console(place.folder, place.binary, *words, "--context", place.vhost))
+        has_acted = False
+
+        def prompt():
+            command.press("", wait=0.02)
+            return re.search(rb"\[y/N\] $|to continue: $", command.written[command.seen:])
+
+        def waits_or_has_ended():
+            return prompt() or command.process.poll() is not None
+
+        def act_meanwhile():
+            self.act_meanwhile(place, command.process, wire, stack, waits_or_has_ended)
+
+        if not self.asks:
+            act_meanwhile()
+            has_acted = True
+        while eventually(waits_or_has_ended, "a question or the end", seconds=300) and command.process.poll() is None:
+            needs_name = b"to continue" in prompt()[0]
+            question, command.seen = command.written[command.seen:].decode(), len(command.written)
+            if self.is_at_question and not has_acted:
+                self.act(place, command.process, wire, stack)
+                has_acted = True
+            answer = "source" if needs_name else "y"
+            command.press(f"{answer if self.confirm(question) else 'no'}\n", wait=0)
+            if not has_acted:
+                act_meanwhile()
+                has_acted = True
+        command.press("", wait=0.1)
+        self.result = command.written[command.seen:].decode()
+        if not self.asks:
+            self.question = self.result
+        status = command.process.returncode
+        assert status >= 0 or self.actor == "signal" and -status in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP), f"it ended with {status}"
+
+    def run_console(self, place, wire, stack):
+        console = stack.enter_context(Console(place.folder, place.binary, "--context", place.vhost))
+        log = place.folder / "warren/actions.jsonl"
+        console.press("2")
+        console.expect("source", "other")
+        console.press("/~^(source|other)\r", "*", KEYS[self.action])
+        console.expect("2 queues?", "source: ")
+        if "copy" in self.action:
+            console.press(UP, " ")
+            console.expect("[x]", "saved")
+        if self.is_at_question:
+            self.act(place, console.process, wire, stack)
+        # The dialog reads its queues again from time to time.
+        self.confirm(console.expect("2 queues?"))
+        console.press("y", wait=0.03)
+        if not self.is_at_question:
+            deadline = time.monotonic() + 2 * TRANSFER_SECONDS
+            self.act_meanwhile(place, console.process, wire, stack, lambda: console.press("", wait=0.01) is None or time.monotonic() > deadline)
+
+        def has_ended():
+            if console.process.poll() is not None:
+                return True
+            screen = self.result = " ".join(console.press("\x0c", wait=0.3).split())
+            if "Asking again" in screen:
+                console.press("", "y" if self.confirm(screen) else ESC, wait=1.2)
+                return not self.agrees_again
+            return re.search(r"(purge|delete): (2 of 2|stopped|.*failed|2 )", screen) and "esc stops it" not in screen
+
+        eventually(has_ended, "the end of the change", seconds=40)
+        if self.actor == "signal":
+            console.status()
+        self.result = log.read_text() if log.exists() else ""
+
+    def remaining(self, place):
+        """The bodies in all queues, files and consumers."""
+        if self.actor == "ttl":
+            time.sleep(1.5)
+        bodies = [body.decode() for consumer in self.consumers for body in consumer.received]
+        # The broker requeues what a closed connection held.
+        eventually(lambda: len(place.api("GET", "vhosts", "/connections")) <= 1 or time.sleep(0.3), "the end of the connections")
+        time.sleep(0.5)
+        for queue in place.api("GET", "queues", "?disable_stats=true"):
+            bodies += [body.decode() for _, _, body in place.take(queue["name"])]
+        files = [*place.folder.glob("warren/copies/*/*.jsonl"), *place.folder.glob("saved.jsonl")]
+        bodies += [json.loads(line)["body"] for file in files for line in file.read_text().splitlines()]
+        return {body.strip() for body in bodies}
+
+    def allowance(self):
+        """How many messages may be gone, and why."""
+        if self.action in DESTRUCTIVE:
+            named = number(r"([\d,]+) ready (?:will be deleted|and)", self.question) + number(r"and ([\d,]+) unacked", self.question)
+            return int(named * TOLERATED_GROWTH), "named"
+        admitted = number(r"up to ([\d,]+) (?:more )?may have been (?:lost|dropped)", self.result)
+        if self.actor == "cut":
+            return min(admitted, MAX_LOST_BY_LINK), "lost by the link"
+        if self.actor == "ttl" and "expire" in self.question:
+            return self.count, "named"
+        if self.actor in ("limit", "ttl"):
+            return min(admitted, MAX_LOST_BY_LIMIT), "lost by the policy"
+        return 0, ""
+
+    def check(self, place):
+        """Returns words for the statistics."""
+        self.prepare(place)
+        speed = max(20_000, self.count * (BODY_BYTES + 200) / TRANSFER_SECONDS)
+        with contextlib.ExitStack() as stack:
+            wire = stack.enter_context(Wire(place.broker.ports["amqp"][0], speed))
+            place.configure(amqp=wire.uri)
+            run = self.run_console if self.action in KEYS else self.run_command
+            run(place, wire, stack)
+        # What is published after the last check is at risk only in a change that says so.
+        may_lose_late = self.action in DESTRUCTIVE or "at the last moment" in " ".join(self.question.replace("│", " ").split())
+        expected = self.sent if may_lose_late else self.sent | self.sent_late
+        gone = expected - self.remaining(place)
+        allowed, reason = self.allowance()
+        assert len(gone) <= allowed, f"{len(gone)} are gone, such as {min(gone)}, but only {allowed} may be"
+        return {self.actor, reason if gone else "nothing lost", *["asked again"] * ("Asking again" in self.question + self.result)}
+
+
+@pytest.mark.parametrize("product, release, cases", [
+    ("warren", "3.10", 8), *(pytest.param(*broker, 100, marks=pytest.mark.long) for broker in [("warren", "3.10"), ("rabbitmq", "4.3")])],
+    indirect=["release"])
+def test_every_message_that_is_gone_was_named_by_the_question_or_by_the_result(product, release, cases, request, binary, tmp_path, seed, pytestconfig):
+    broker = request.getfixturevalue(product)
+
+    def run(number):
+        case = Case(number)
+        (tmp_path / str(number)).mkdir()
+        with contextlib.closing(Place(broker, binary, tmp_path / str(number))) as place:
+            try:
+                return case.check(place)
+            except Exception as error:
+                return f"{case}\n{type(error).__name__}: {error}\nquestion: {' '.join(case.question.split())}\nresult: {case.result}\n"
+
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        results = list(pool.map(run, range(seed, seed + (pytestconfig.option.rounds or cases))))
+    failures = [each for each in results if isinstance(each, str)]
+    print(dict(collections.Counter(word for each in results if isinstance(each, set) for word in each)))
+    assert not failures, f"{len(failures)} of {len(results)} cases failed:\n" + "\n".join(failures[:20])
