@@ -132,7 +132,7 @@ let client: [Target] = [
         "Client/Messages",
         [
             "AMQP", "AMQPClient", "ManagementClient", "ManagementModel", "MessagesModel", "Proxy", "Topology",
-            "NIOCore", "NIOPosix",
+            "DequeModule", "NIOCore", "NIOPosix",
         ]),
     module(
         "Client/ManagementClient",

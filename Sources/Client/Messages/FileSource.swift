@@ -1,3 +1,4 @@
+internal import DequeModule
 internal import Foundation
 internal import NIOCore
 internal import WarrenAMQP
@@ -25,7 +26,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private let firstLine: Int
     /// The numbers of the lines that were passed to the run and are not settled yet. A message's delivery tag is its
     /// line number.
-    private var unsettledLines = CircularBuffer<Int>()
+    private var unsettledLines = Deque<Int>()
     /// The lines that are confirmed although an earlier line is still unsettled.
     private var linesConfirmedAhead: [Int] = []
     /// The number of the last line whose message was passed to the run.

@@ -1,4 +1,4 @@
-internal import NIOCore
+internal import DequeModule
 internal import WarrenManagementModel
 internal import WarrenMessagesModel
 
@@ -41,7 +41,7 @@ struct MoveLedger {
     }
 
     /// The messages that were published to the target and are not yet settled in the source queue, oldest first.
-    private var published = CircularBuffer<Published>()
+    private var published = Deque<Published>()
     /// The publisher confirm sequence number of the first message in `published`.
     private var firstSequence: UInt64 = 1
     /// The lowest tag of the deliveries that stay unacknowledged, to be requeued at the end of the move.
@@ -116,8 +116,7 @@ struct MoveLedger {
         guard isTracked else { return [] }
         let lastOffset = Int(sequence - firstSequence)
         let firstOffset = multiple ? 0 : lastOffset
-        for offset in firstOffset...lastOffset {
-            let position = published.index(published.startIndex, offsetBy: offset)
+        for position in firstOffset...lastOffset {
             guard !published[position].isAnswered else { continue }
             published[position].isAnswered = true
             unanswered -= 1
@@ -130,7 +129,7 @@ struct MoveLedger {
     }
 
     /// Records that a published message stays in its source queue after all.
-    private mutating func markAsStaying(_ position: CircularBuffer<Published>.Index, _ state: State) {
+    private mutating func markAsStaying(_ position: Int, _ state: State) {
         published[position].state = state
         taken -= 1
     }

@@ -1,3 +1,4 @@
+internal import DequeModule
 internal import Foundation
 internal import NIOCore
 internal import WarrenAMQP
@@ -107,7 +108,7 @@ final class MoveRun: @unchecked Sendable {
     private var problem: String?
     /// The deliveries that must wait, because too many messages are unsettled, the target is full, or a permission is
     /// being checked.
-    private var postponed = CircularBuffer<(delivery: KeptDelivery, message: ReadMessage)>()
+    private var postponed = Deque<(delivery: KeptDelivery, message: ReadMessage)>()
     private var received = 0
     /// The number of dead letters that were sent back to each origin queue.
     private var destinations: [ExactName: Int] = [:]
