@@ -16,9 +16,8 @@ let plantedFaults = SwiftSetting.define("PLANTED_FAULTS", isQuickBuild ? nil : .
 let hot: [SwiftSetting] = isQuickBuild ? [.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"])] : []
 let hotC: [CSetting] = isQuickBuild ? [.unsafeFlags(["-Xclang", "-O2"])] : []
 
-/// For code that runs a few times a second, and for code that only connects other modules. Both shorten a release build.
+/// For code that runs a few times a second. It shortens a release build.
 let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
-let cold: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
 let themes: [Resource] = ["dark", "light", "high-contrast", "colour-blind-safe", "terminal", "mono"].map {
     .embedInCode("../../../themes/\($0).yaml")
@@ -34,7 +33,7 @@ let program = Target.executableTarget(
         "ManagementModel", "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "PanelKit", "Proxy",
         "QueuePanels", "Recording", "Remote", "Reports", "ServerTLS", "Terminal", "CWarrenMalloc", "ArgumentParser",
         "Logging",
-    ]), swiftSettings: settings + cold + (isQuickBuild ? [.define("QUICK_BUILD")] : []),
+    ]), swiftSettings: settings + small + (isQuickBuild ? [.define("QUICK_BUILD")] : []),
     // The toolchain's default linker takes longer than the compiler needs for a change in a panel.
     linkerSettings: [.unsafeFlags(["-use-ld=lld"], .when(platforms: [.linux]))])
 
@@ -43,16 +42,16 @@ let console: [Target] = [
     module(
         "Console/ConsoleApp",
         [
-            "AdminPanels", "Basics", "Changes", "ClientPanels", "ClusterPanels", "Config", "ConsoleKit", "Diagnosis",
-            "DrillModel", "ManagementModel", "MessagesModel", "Monitor", "OverviewPanels", "PanelKit", "Pattern",
-            "QueuePanels", "Recording", "Reports", "Terminal", "Yams",
+            "AdminPanels", "Basics", "Changes", "ClientPanels", "Cluster", "ClusterPanels", "Config", "ConsoleKit",
+            "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel", "Monitor", "OverviewPanels", "PanelKit",
+            "Pattern", "QueuePanels", "Recording", "Reports", "Terminal", "Yams",
         ], flags: small, resources: themes),
     // Panels cannot see the state of the console: only `ConsoleApp` has it.
     module(
         "Console/Panels/OverviewPanels",
         [
-            "Audit", "Basics", "Changes", "ClientPanels", "ClusterPanels", "ConsoleKit", "Diagnosis", "DrillModel",
-            "ManagementModel", "Monitor", "PanelKit", "QueuePanels", "Recording", "Reports", "Terminal",
+            "Audit", "Basics", "Changes", "ClientPanels", "Cluster", "ClusterPanels", "ConsoleKit", "Diagnosis",
+            "DrillModel", "ManagementModel", "Monitor", "PanelKit", "QueuePanels", "Recording", "Reports", "Terminal",
         ], flags: small + hot),
     module(
         "Console/Panels/AdminPanels",
@@ -64,8 +63,8 @@ let console: [Target] = [
     module(
         "Console/Panels/ClusterPanels",
         [
-            "Basics", "Changes", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "PanelKit",
-            "QueuePanels", "Recording", "Reports", "Terminal",
+            "Basics", "Changes", "Cluster", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "Monitor",
+            "PanelKit", "QueuePanels", "Recording", "Reports", "Terminal",
         ], flags: small),
     module(
         "Console/Panels/ClientPanels",
@@ -77,14 +76,14 @@ let console: [Target] = [
     module(
         "Console/Panels/QueuePanels",
         [
-            "AMQP", "Basics", "Changes", "Config", "ConsoleKit", "Diagnosis", "ManagementModel", "MessagesModel",
-            "Monitor", "PanelKit", "Pattern", "Terminal", "Topology",
+            "AMQP", "Basics", "Changes", "Cluster", "Config", "ConsoleKit", "Diagnosis", "ManagementModel",
+            "MessagesModel", "Monitor", "PanelKit", "Pattern", "Terminal", "Topology",
         ], flags: small),
     module(
         "Console/PanelKit",
         [
-            "Basics", "Changes", "Config", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel",
-            "Monitor", "Pattern", "Recording", "Reports", "Terminal",
+            "Basics", "Changes", "Cluster", "Config", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel",
+            "MessagesModel", "Monitor", "Pattern", "Recording", "Reports", "Terminal",
         ], flags: small),
     // Tables, charts and forms. It imports no model, so it can know no panel and no queue.
     module("Console/ConsoleKit", ["Basics", "Pattern", "Terminal"], flags: hot),
@@ -94,21 +93,24 @@ let console: [Target] = [
 /// What Warren knows of a broker.
 let insight: [Target] = [
     module(
-        "Insight/Reports", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "Pattern", "Recording"],
+        "Insight/Reports",
+        ["Basics", "Cluster", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "Pattern", "Recording"],
         flags: small),
     module(
         "Insight/Recording",
-        ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX", "CWarrenZlib"], flags: small),
+        ["Basics", "Cluster", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX", "CWarrenZlib"],
+        flags: small),
     module(
         "Insight/Changes",
         [
-            "Audit", "Basics", "Config", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel", "Monitor",
-            "POSIX", "Pattern",
-            "Topology",
+            "Audit", "Basics", "Cluster", "Config", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel",
+            "Monitor", "POSIX", "Pattern", "Topology",
         ],
         flags: small),
-    module("Insight/Monitor", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Pattern"], flags: hot),
-    module("Insight/Diagnosis", ["Basics", "ManagementModel", "Pattern", "Topology"], flags: small + hot),
+    module(
+        "Insight/Monitor", ["Basics", "Cluster", "Diagnosis", "DrillModel", "ManagementModel", "Pattern"], flags: hot),
+    module("Insight/Diagnosis", ["Basics", "Cluster", "ManagementModel", "Pattern", "Topology"], flags: small + hot),
+    module("Insight/Cluster", ["Basics", "ManagementModel"], flags: small + hot),
     module("Insight/Audit", ["Basics", "DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),
 ]
 
@@ -120,14 +122,15 @@ let lab: [Target] = [
             "AMQP", "AMQPClient", "AMQPServer", "Basics", "Config", "DrillModel", "Engine", "Load", "LocalCluster",
             "ManagementModel", "Pattern", "NIOCore", "NIOPosix",
         ], flags: small),
-    module("Lab/Load", ["AMQP", "AMQPClient", "ManagementModel", "Histogram", "NIOCore", "NIOPosix"], flags: hot),
+    module(
+        "Lab/Load", ["AMQP", "AMQPClient", "Basics", "ManagementModel", "Histogram", "NIOCore", "NIOPosix"], flags: hot),
 ]
 
 /// How it reaches a broker.
 let client: [Target] = [
     module(
         "Client/Remote",
-        ["AMQPClient", "Config", "ManagementClient", "ManagementModel", "Messages", "Monitor", "Proxy"], flags: cold),
+        ["AMQPClient", "Config", "ManagementClient", "ManagementModel", "Messages", "Monitor", "Proxy"], flags: small),
     module(
         "Client/Messages",
         [
@@ -143,7 +146,7 @@ let client: [Target] = [
     module(
         "Client/AMQPClient", ["AMQP", "Proxy", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSOCKS", "NIOSSL"],
         flags: hot),
-    module("Client/Config", ["Basics", "Proxy", "Subprocess", "SystemPackage", "Yams"], flags: cold),
+    module("Client/Config", ["Basics", "Proxy", "Subprocess", "SystemPackage", "Yams"], flags: small),
     module("Client/Proxy", []),
 ]
 
@@ -155,8 +158,8 @@ let broker: [Target] = [
     module(
         "Broker/LocalCluster",
         [
-            "AMQPServer", "Basics", "Engine", "Journal", "ManagementModel", "ManagementServer", "POSIX", "ServerTLS",
-            "Logging", "NIOCore", "NIOPosix",
+            "AMQPServer", "Engine", "Journal", "ManagementModel", "ManagementServer", "POSIX", "ServerTLS", "Logging",
+            "NIOCore", "NIOPosix",
         ]),
     module(
         "Broker/ManagementServer",
@@ -216,7 +219,7 @@ let tests: [Target] = [
     test(
         "Console/ConsoleTests",
         [
-            "AMQP", "AdminPanels", "Audit", "Basics", "Changes", "ClientPanels", "ClusterPanels", "Config",
+            "AMQP", "AdminPanels", "Audit", "Basics", "Changes", "ClientPanels", "Cluster", "ClusterPanels", "Config",
             "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel", "Monitor",
             "OverviewPanels", "PanelKit", "Pattern", "QueuePanels", "Recording", "Reports", "Terminal", "TestSupport",
             "Topology",
@@ -232,16 +235,15 @@ let tests: [Target] = [
     test(
         "Insight/ChangesTests",
         [
-            "AMQP", "AMQPClient", "AMQPServer", "Changes", "Engine", "ManagementModel", "Messages", "MessagesModel",
+            "AMQP", "AMQPClient", "AMQPServer", "Changes", "Engine", "ManagementModel", "MessagesModel", "Monitor",
             "TestSupport",
         ]),
     test("Insight/DiagnosisTests", ["Basics", "Diagnosis", "ManagementModel", "Recording"], exclude: ["Recordings"]),
     test(
         "Insight/MonitorTests",
         [
-            "Audit", "Basics", "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementClient",
-            "ManagementModel",
-            "Monitor", "Proxy", "Recording", "Reports", "Terminal", "TestSupport", "Topology",
+            "Audit", "Basics", "Cluster", "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementClient",
+            "ManagementModel", "Monitor", "Proxy", "Recording", "Reports", "Terminal", "TestSupport", "Topology",
         ], exclude: ["Answers"]),
     test(
         "Lab/DrillsTests",
@@ -303,9 +305,10 @@ let tests: [Target] = [
     test(
         "EndToEnd/ConsoleEndToEndTests",
         [
-            "AMQP", "AMQPClient", "AdminPanels", "Basics", "Changes", "ClientPanels", "ClusterPanels", "ConsoleApp",
-            "ConsoleKit", "Diagnosis", "DrillModel", "ManagementClient", "ManagementModel", "Messages", "MessagesModel",
-            "Monitor", "OverviewPanels", "PanelKit", "QueuePanels", "Recording", "Terminal", "TestSupport", "Topology",
+            "AMQP", "AMQPClient", "AdminPanels", "Basics", "Changes", "ClientPanels", "Cluster", "ClusterPanels",
+            "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementClient", "ManagementModel", "Messages",
+            "MessagesModel", "Monitor", "OverviewPanels", "PanelKit", "QueuePanels", "Recording", "Terminal",
+            "TestSupport", "Topology",
         ]),
     // How many tests run at a time. All tests are linked into one program, so only one of them depends on it.
     .target(name: "CWarrenTestWidth", path: "Tests/Support/CWarrenTestWidth", publicHeadersPath: "."),
@@ -389,6 +392,10 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
+// SwiftPM 6.3 compiles a module again only after a change in a module that it names. One that it imports through those can change the
+// layout of a type too, so each target names all of them. `ImportTests` checks that a target imports only what it lists above.
+for target in package.targets { target.dependencies = withIndirectDependencies(of: target) }
+
 if tool == "benchmarks" {
     // Runs each benchmark many times and prints percentiles. Its default trait, a counter of allocations, needs jemalloc.
     package.dependencies.append(.package(url: "https://github.com/ordo-one/benchmark", from: "1.38.1", traits: []))
@@ -424,6 +431,28 @@ func benchmark(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
     .executableTarget(
         name: name, dependencies: dependencies + [.product(name: "Benchmark", package: "benchmark")],
         path: "Tests/Tools/Benchmarks/" + name, plugins: [.plugin(name: "BenchmarkPlugin", package: "benchmark")])
+}
+
+@MainActor func withIndirectDependencies(of target: Target) -> [Target.Dependency] {
+    var all: [Target.Dependency] = []
+    var seenNames: Set<String> = []
+    var pending = target.dependencies
+    while !pending.isEmpty {
+        let dependency = pending.removeFirst()
+        guard seenNames.insert(dependency.name).inserted else { continue }
+        all.append(dependency)
+        pending += package.targets.first { $0.name == dependency.name }?.dependencies ?? []
+    }
+    return all
+}
+
+extension Target.Dependency {
+    var name: String {
+        switch self {
+        case .targetItem(let name, _), .byNameItem(let name, _), .productItem(let name, _, _, _): name
+        @unknown default: "\(self)"
+        }
+    }
 }
 
 /// Each name is a module of Warren without its prefix, a C library, or a product of another package.

@@ -95,10 +95,7 @@ struct AuditCommand: AsyncParsableCommand, LoggingCommand {
     }
 
     private func printRules() {
-        let nameColumnWidth = 30
-        for rule in Rule.allCases {
-            print(rule.rawValue.padding(toLength: nameColumnWidth, withPad: " ", startingAt: 0) + rule.summary)
-        }
+        for line in PlainTable.lines(Rule.allCases.map { [$0.rawValue, $0.summary] }) { print(line) }
     }
 
     private func printReport(_ report: AuditReport) throws {

@@ -3,6 +3,7 @@ import Foundation
 import WarrenBasics
 import WarrenChanges
 import WarrenConfig
+import WarrenConsoleApp
 import WarrenDiagnosis
 import WarrenManagementClient
 import WarrenManagementModel

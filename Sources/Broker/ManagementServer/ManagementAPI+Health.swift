@@ -11,7 +11,7 @@ extension ManagementAPI {
 
     func checkLocalAlarms(_ request: APIRequest) async throws -> APIReply {
         try await check { thisNode in
-            .alarms(of: try await endpoint.nodes().filter { $0.name == thisNode.name }, Verdict.alarmOnNode)
+            .alarms(of: try await endpoint.nodes().filter { $0.name == thisNode.name }, HealthAnswer.alarmOnNode)
         }
     }
 
@@ -21,7 +21,7 @@ extension ManagementAPI {
             let node = try await node(named: request.parameters["name"] ?? thisNode.name)
             guard node.running == true else { return .failed("node \(node.name) is down") }
             if node.name == thisNode.name, !thisNode.isServing { return .notServing }
-            return .alarms(of: [node], Verdict.alarmOnNode)
+            return .alarms(of: [node], HealthAnswer.alarmOnNode)
         }
     }
 
@@ -188,8 +188,8 @@ extension ManagementAPI {
 
     /// Runs a health check on the answering node, and replies with 200 if it passes or 503 if it fails. The check also
     /// fails if the node does not answer, or if one of the check's requests fails other than for lack of permission.
-    private func check(_ judge: (_ thisNode: NodeCondition) async throws -> Verdict) async throws -> APIReply {
-        let verdict: Verdict
+    private func check(_ judge: (_ thisNode: NodeCondition) async throws -> HealthAnswer) async throws -> APIReply {
+        let verdict: HealthAnswer
         do {
             verdict = try await judge(try await ownNode().condition())
         } catch let error as EndpointError {
@@ -203,23 +203,23 @@ extension ManagementAPI {
 }
 
 /// The answer of a health check, in RabbitMQ's words.
-private struct Verdict {
+private struct HealthAnswer {
     let fields: [String: JSONValue]
 
     static let alarmOnNode = "There are alarms in effect on the node"
     static let notServing = failed("this node is not currently available to serve")
     static let atConnectionLimit = failed("node connection limit is reached")
 
-    static func ok(_ details: [String: JSONValue] = [:]) -> Verdict {
-        Verdict(fields: details.merging(["status": "ok"]) { _, new in new })
+    static func ok(_ details: [String: JSONValue] = [:]) -> HealthAnswer {
+        HealthAnswer(fields: details.merging(["status": "ok"]) { _, new in new })
     }
 
-    static func failed(_ reason: String, _ details: [String: JSONValue] = [:]) -> Verdict {
-        Verdict(fields: details.merging(["status": "failed", "reason": .string(reason)]) { _, new in new })
+    static func failed(_ reason: String, _ details: [String: JSONValue] = [:]) -> HealthAnswer {
+        HealthAnswer(fields: details.merging(["status": "failed", "reason": .string(reason)]) { _, new in new })
     }
 
     /// Returns a failed verdict if any of the nodes has an alarm, and a passing one otherwise.
-    static func alarms(of nodes: [NodeInfo], _ reason: String) -> Verdict {
+    static func alarms(of nodes: [NodeInfo], _ reason: String) -> HealthAnswer {
         var alarms: [JSONValue] = []
         for node in nodes {
             if node.memAlarm == true { alarms.append(["node": .string(node.name), "resource": "memory"]) }
@@ -229,7 +229,7 @@ private struct Verdict {
     }
 
     /// Fails unless `queues` is empty. It names only the queues in virtual hosts that the user can see.
-    static func failedIfAny(_ queues: [QueueInfo], _ reason: String, for account: Account?) -> Verdict {
+    static func failedIfAny(_ queues: [QueueInfo], _ reason: String, for account: Account?) -> HealthAnswer {
         let visibleQueues = queues.filter { account?.sees(vhost: $0.vhost) ?? true }.map { queue -> JSONValue in
             [
                 "readable_name": .string("queue '\(queue.name)' in vhost '\(queue.vhost)'"),

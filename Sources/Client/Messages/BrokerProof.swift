@@ -16,7 +16,7 @@ struct BrokerProof {
         init(_ finding: String) { reason = finding + "; specify the right address with --amqp" }
     }
 
-    private enum Verdict: Equatable {
+    private enum Match: Equatable {
         case same, other
         case unknown(String)
     }
@@ -46,9 +46,7 @@ struct BrokerProof {
         // Declare a queue only if most nodes are running, because the declaration would otherwise hang for a minute. If
         // the user may not list the nodes, assume that they are running.
         let nodes = (try? await endpoint.nodes()) ?? []
-        let downCount = nodes.count { $0.running == false }
-        let hasMajority = downCount * 2 < nodes.count
-        mayDeclare = nodes.isEmpty || hasMajority
+        mayDeclare = !nodes.lacksMajority
     }
 
     /// Opens a connection and checks that it reaches the broker behind the management endpoint: first with a temporary
@@ -63,9 +61,9 @@ struct BrokerProof {
         let name = Self.prefix + String(UInt64.random(in: .min ... .max), radix: 16)
         let connection = try await logIn(at: uri, as: name, on: loop)
         guard origin != .thisProcess, !isProven else { return connection }
-        var verdict = await findQueue(name, through: connection, in: uri.virtualHost)
-        if case .unknown = verdict { verdict = await findConnection(name, to: uri) }
-        switch verdict {
+        var match = await findQueue(name, through: connection, in: uri.virtualHost)
+        if case .unknown = match { match = await findConnection(name, to: uri) }
+        switch match {
         case .same: return connection
         case .unknown where Task.isCancelled:
             await connection.close()
@@ -95,13 +93,13 @@ struct BrokerProof {
     }
 
     /// Declares an exclusive queue over AMQP, checks whether the management API sees it, and deletes it.
-    private func findQueue(_ name: String, through connection: ClientConnection, in vhost: String) async -> Verdict {
+    private func findQueue(_ name: String, through connection: ClientConnection, in vhost: String) async -> Match {
         guard mayDeclare else { return .unknown("declaring a queue is not allowed") }
         do throws(ClientError) {
             let channel = try await connection.openChannel()
             try await channel.call(
                 QueueDeclare(queue: name, exclusive: true, arguments: ["x-queue-type": .string("classic")]))
-            let verdict = await poll(for: Self.queuePatience) { () async throws(EndpointError) in
+            let match = await poll(for: Self.queuePatience) { () async throws(EndpointError) in
                 do throws(EndpointError) {
                     return try await endpoint.queue(vhost: vhost, name: name).name == name
                 } catch .notFound {
@@ -109,14 +107,14 @@ struct BrokerProof {
                 }
             }
             try await channel.call(QueueDelete(queue: name))
-            return verdict
+            return match
         } catch {
             return .unknown("\(error)")
         }
     }
 
     /// Checks whether the management API lists a connection with this name.
-    private func findConnection(_ name: String, to uri: AMQPURI) async -> Verdict {
+    private func findConnection(_ name: String, to uri: AMQPURI) async -> Match {
         guard overview?.statisticsDisabled != true else { return .unknown("the broker does not list connections") }
         if let user = try? await endpoint.capabilities().user, !user.has(.monitoring), user.name != uri.user {
             return .unknown("the management API lists only the connections of \(user.name)")
@@ -127,9 +125,9 @@ struct BrokerProof {
         }
     }
 
-    /// Calls `isListed` repeatedly. The verdict is `same` as soon as it returns true, `other` if it still returns false
+    /// Calls `isListed` repeatedly. The match is `same` as soon as it returns true, `other` if it still returns false
     /// after `patience`, and `unknown` after an error or cancellation.
-    private func poll(for patience: Duration, _ isListed: () async throws(EndpointError) -> Bool) async -> Verdict {
+    private func poll(for patience: Duration, _ isListed: () async throws(EndpointError) -> Bool) async -> Match {
         let deadline = ContinuousClock.now + patience
         while true {
             let isLastAttempt = ContinuousClock.now > deadline

@@ -6,6 +6,9 @@ internal import WarrenMessagesModel
 
 /// Copies the messages of an exchange through a temporary queue. The queue is exclusive, so the broker deletes it with
 /// its bindings when the connection ends, even if this process is killed.
+///
+/// `TailPlan` decides its bindings, and ``Inbox`` its pace. `MessageFeedWorker` runs it for the browser, as it runs the
+/// reading of a stream or a ``QueueHold``.
 final class ExchangeTail: MessageSource {
     /// The maximum total size of the messages in the temporary queue, in bytes (`x-max-length-bytes`).
     private static let backlogBytes: Int64 = 32 << 20

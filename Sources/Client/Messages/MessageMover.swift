@@ -12,6 +12,11 @@ package import WarrenMessagesModel
 /// copied again. When a dead letter is sent back, its death headers move into ``MoveOrder/previousDeathsHeader``. A
 /// message with another user's `user-id` is moved only by a user with the tag `impersonator`, because RabbitMQ refuses
 /// it from any other.
+///
+/// A new place to move messages from or to is a ``MoveSource`` or a ``MoveTarget``. ``MoveRun`` joins the two, and
+/// ``MoveLedger`` decides when a message may leave. Only `QueueRules` knows what a queue does with a message, and
+/// `QueueBehaviour` applies that to one. `MovePlan` asks it for an order, `MoveRouter` addresses each message,
+/// `MoveNotice` tells the user, and ``SafetyCopy`` saves what could be dropped.
 package final class MessageMover: MessageMoving {
     /// Returns the broker's AMQP addresses. Called for each move, because nodes come and go.
     package typealias Addresses = @Sendable () async throws(EndpointError) -> [AMQPURI]

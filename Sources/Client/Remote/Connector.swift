@@ -3,6 +3,9 @@ import WarrenManagementModel
 
 /// Works out how to connect to a broker before a console or a command starts. It finds the URLs that the typed
 /// addresses stand for, and a login that the broker accepts.
+///
+/// `BrokerAddress` lists the URLs that a typed address may mean, and `LoginPrompt` asks for a login. `Tunnel` keeps a
+/// context's command running, and `NewContext` adds to the user's file.
 package struct Connector: Sendable {
     /// Checks whether a broker at `url` accepts a login, and throws if not. A nil login means the configured one.
     package typealias Knock = @Sendable (_ url: String, Login?) async throws -> Void

@@ -21,6 +21,12 @@ package import WarrenTerminal
 ///     }
 /// }
 /// ```
+///
+/// A panel conforms to ``ListPanel`` with a `title`, `polls`, a `listing` and a `detail`, or to this protocol if it is
+/// no table. Its stored properties are its own state, and all that it can change. For data that `MonitorState` lacks,
+/// it declares a `PolledList`. Other work is a ``PanelRequest``, which posts effects as its answer. Work that goes on
+/// under other panels is an ``Activity`` of a ``BackgroundPanel``. A dialog is a ``PanelDialog``. A replay opens a
+/// panel only if `isRecorded` names it and `RecordingLine` has its data.
 package protocol Panel: Sendable {
     init()
 

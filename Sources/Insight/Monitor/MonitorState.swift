@@ -1,3 +1,4 @@
+package import WarrenCluster
 package import WarrenDiagnosis
 package import WarrenDrillModel
 package import WarrenManagementModel

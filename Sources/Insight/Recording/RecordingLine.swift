@@ -1,4 +1,5 @@
 import Foundation
+import WarrenCluster
 import WarrenDiagnosis
 import WarrenDrillModel
 import WarrenManagementModel

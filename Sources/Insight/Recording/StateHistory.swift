@@ -1,3 +1,4 @@
+import WarrenCluster
 import WarrenDiagnosis
 import WarrenDrillModel
 package import WarrenManagementModel
@@ -42,6 +43,8 @@ package struct Moment: Sendable {
 }
 
 /// Earlier states of the monitor, to look back at, to save and to replay.
+///
+/// ``RecordingLine`` defines what a recording has.
 package struct StateHistory: Sendable {
     /// Above this many bytes, moments are dropped. Older ones are thinned out more, and those around an event are kept
     /// longest.

@@ -1,5 +1,6 @@
 import Foundation
 import WarrenBasics
+import WarrenCluster
 package import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenMonitor

@@ -1,4 +1,5 @@
-import WarrenDiagnosis
+import WarrenBasics
+internal import WarrenDiagnosis
 package import WarrenDrillModel
 import WarrenManagementModel
 
@@ -15,7 +16,7 @@ extension DrillReport {
     }
 
     /// The style in which a line is drawn. The verdict is nil for a step that is still running.
-    package enum Tone { case plain, dim, verdict(Verdict?) }
+    package enum Tone { case plain, dim, verdict(DrillReport.Conclusion?) }
 
     /// Formats the experiments and problems as lines of `width` columns. `wrap` breaks a text at a number of columns.
     package func lines(width: Int, wrap: (String, Int) -> [String]) -> [(text: String, tone: Tone)] {
@@ -31,7 +32,7 @@ extension DrillReport {
         for check in checks {
             // A step without a verdict is still running, unless the drill has ended.
             let hasDrillEnded = verdict != nil
-            let verdictIfMissing: Verdict? = hasDrillEnded ? .unfinished : nil
+            let verdictIfMissing: DrillReport.Conclusion? = hasDrillEnded ? .unfinished : nil
             let stepVerdict = check.verdict ?? verdictIfMissing
             lines.append(("", .plain))
             lines += labelled(
@@ -61,30 +62,22 @@ extension DrillReport.Table {
 
     /// The headings and the rows, with bars if there is room. Columns of numbers are right-aligned.
     fileprivate func lines(width: Int) -> [String] {
-        let columns = heads.indices.map(paddedCells)
         let gap = "  "
-        return (0...rows.count).map { lineIndex in
-            var line = columns.map { $0[lineIndex] }.joined(separator: gap)
+        let numberColumns = heads.indices.filter { column in
+            rows.allSatisfy { Self.isNumber($0.dropFirst(column).first ?? "") }
+        }
+        return PlainTable.padded([heads] + rows, rightAligned: Set(numberColumns)).enumerated().map {
+            lineIndex, cells in
+            var line = cells
             // The first line holds the headings. Its row index is -1, for which there is no bar.
             let rowIndex = lineIndex - 1
             let roomForBar = width - line.count - gap.count
             if let bar = bar(at: rowIndex, maxWidth: roomForBar) { line += gap + bar }
-            while line.last == " " { line.removeLast() }
-            return line
+            return line.withoutTrailingSpaces
         }
     }
 
-    /// The heading and the cells of a column, padded to the same width.
-    private func paddedCells(ofColumn column: Int) -> [String] {
-        let cells = ([heads] + rows).map { $0.dropFirst(column).first ?? "" }
-        let widest = cells.map(\.count).max() ?? 0
-        func isNumber(_ cell: String) -> Bool { cell.allSatisfy { $0.isNumber || ",.× %".contains($0) } }
-        let isRightAligned = cells.dropFirst().allSatisfy(isNumber)
-        return cells.map { cell in
-            let gap = String(repeating: " ", count: widest - cell.count)
-            return isRightAligned ? gap + cell : cell + gap
-        }
-    }
+    private static func isNumber(_ cell: String) -> Bool { cell.allSatisfy { $0.isNumber || ",.× %".contains($0) } }
 
     /// The bar of a row; nil if the row has no value or there is too little room.
     private func bar(at index: Int, maxWidth: Int) -> String? {

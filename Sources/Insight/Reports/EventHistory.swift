@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenCluster
 import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenMonitor

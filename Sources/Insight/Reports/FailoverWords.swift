@@ -1,7 +1,8 @@
 import Foundation
-package import WarrenDiagnosis
+package import WarrenCluster
+internal import WarrenDiagnosis
 package import WarrenManagementModel
-package import WarrenMonitor
+internal import WarrenMonitor
 
 /// Formats the times and durations of a failover, for the failover panel and for the report.
 package enum FailoverWords {

@@ -1,5 +1,6 @@
 import Foundation
 import WarrenBasics
+import WarrenCluster
 import WarrenDiagnosis
 import WarrenDrillModel
 import WarrenManagementModel
@@ -247,7 +248,7 @@ private struct Report {
     /// Joins the first few clauses with semicolons, and says how many more there are.
     private func listed(_ parts: [String]) -> String {
         let rest = parts.count - Self.maxListed
-        return parts.prefix(Self.maxListed).joined(separator: "; ") + (rest > 0 ? "; and \(rest.grouped) more" : "")
+        return parts.prefix(Self.maxListed).joined(separator: "; ") + Figures.andMore(rest, before: "; ")
     }
 
     /// One clause for each node that was absent, the node with the longest absence first, followed by the nodes that
@@ -315,9 +316,8 @@ private struct Report {
     private func table(_ heads: [String], _ rows: [[String]], otherwise: String = "Nothing.") -> String {
         guard !rows.isEmpty else { return otherwise }
         let nonEmptyColumns = heads.indices.filter { column in rows.contains { !$0[column].isEmpty } }
-        return ([heads, heads.map { _ in "---" }] + rows)
-            .map { row in "| " + nonEmptyColumns.map { escaped(row[$0]) }.joined(separator: " | ") + " |" }
-            .joined(separator: "\n")
+        func cells(of row: [String]) -> [String] { nonEmptyColumns.map { escaped(row[$0]) } }
+        return PlainTable.markdown(cells(of: heads), rows.map(cells)).joined(separator: "\n")
     }
 
     /// An outage as a clause, and its length.

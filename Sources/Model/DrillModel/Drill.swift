@@ -1,5 +1,8 @@
 /// An experiment that proves or refutes one claim about a broker's reliability. This type only names a drill, for the
 /// audit and the console; the `Drills` module runs it.
+///
+/// A new drill is a case here, and a file in `Drills/Experiments` that calls `DrillRun.check` for each step. `DrillRun`
+/// declares, crashes and cleans up. `Traffic` publishes and consumes through crashes, and counts what is lost.
 package enum Drill: String, CaseIterable, Sendable, Codable {
     case transactions
     case confirms
@@ -33,6 +36,6 @@ package enum Drill: String, CaseIterable, Sendable, Codable {
 /// Runs drills for the console, which has no AMQP client of its own.
 package protocol DrillRunning: Sendable {
     /// Runs a drill, removes what it has declared, and returns its report. `progress` gets the report so far before
-    /// each step. If the task is cancelled, the drill cleans up and its verdict is ``DrillReport/Verdict/unfinished``.
+    /// each step. If the task is cancelled, the drill cleans up and its verdict is ``DrillReport/Conclusion/unfinished``.
     func run(_ drill: Drill, progress: @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
 }

@@ -1,7 +1,7 @@
 /// What a drill did and saw, and its verdict.
 package struct DrillReport: Hashable, Sendable, Codable {
     /// The result of testing a claim. The cases are ordered from the mildest to the worst.
-    package enum Verdict: String, CaseIterable, Comparable, Sendable, Codable {
+    package enum Conclusion: String, CaseIterable, Comparable, Sendable, Codable {
         /// The experiment is not possible here.
         case skipped
         /// The experiment only takes measurements, so it cannot pass or fail.
@@ -16,7 +16,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
         case fails
 
         /// Whether `left` is a milder verdict than `right`.
-        package static func < (left: Verdict, right: Verdict) -> Bool {
+        package static func < (left: Conclusion, right: Conclusion) -> Bool {
             (allCases.firstIndex(of: left) ?? 0) < (allCases.firstIndex(of: right) ?? 0)
         }
     }
@@ -32,7 +32,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
         /// What the experiment observed, or why it was skipped.
         package var saw = ""
         /// Nil while the experiment is still running.
-        package var verdict: Verdict?
+        package var verdict: Conclusion?
         /// The numbers that appear in `saw` and `table`, by name, for use in scripts.
         package var figures: [String: Double] = [:]
         /// Further observations, as a table.
@@ -70,17 +70,17 @@ package struct DrillReport: Hashable, Sendable, Codable {
     /// How long the drill has been running, in seconds.
     package var seconds = 0.0
     /// The worst verdict of the drill's experiments; nil while the drill is running.
-    package private(set) var verdict: Verdict?
+    package private(set) var verdict: Conclusion?
 
     /// Creates the report of a drill that has not run any experiment yet.
     package init(_ drill: Drill) { self.drill = drill }
 
     /// Sets the drill's verdict to the worst verdict of its experiments. If there was a problem, the verdict is at best
-    /// ``Verdict/unfinished``. If the main experiment was skipped, the verdict cannot be ``Verdict/holds``.
+    /// ``Conclusion/unfinished``. If the main experiment was skipped, the verdict cannot be ``Conclusion/holds``.
     package mutating func finish() {
         let checkVerdicts = checks.map { $0.verdict ?? .unfinished }
         // `.skipped` is the mildest verdict of all, so it sets no limit.
-        let mildestPossibleVerdict: Verdict = problems.isEmpty ? .skipped : .unfinished
+        let mildestPossibleVerdict: Conclusion = problems.isEmpty ? .skipped : .unfinished
         verdict = (checkVerdicts + [mildestPossibleVerdict]).max()
         let wasMainCheckSkipped = checks.contains { $0.isMain && $0.verdict == .skipped }
         if verdict == .holds, wasMainCheckSkipped { verdict = .skipped }

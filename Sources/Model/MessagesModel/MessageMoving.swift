@@ -53,7 +53,7 @@ package struct MoveOrder: Hashable, Sendable {
     /// warned about the queues that the messages probably came from (``MovePlan/expectedOrigins``).
     package var isReviewed = true
     /// Which half of a ``Conversion`` this is; nil for any other order.
-    package var conversionLeg: Conversion.Leg?
+    package var conversionLeg: ConversionLeg?
     /// Whether a conversion may change a message's exchange or routing key. A consumer that retries such a message by
     /// republishing it with those may then no longer reach the queue.
     package var allowsReaddressing = false
@@ -338,3 +338,7 @@ extension QueueInfo {
         return "\(self.name) delivers only to its single active consumer; stop its consumers first"
     }
 }
+
+/// The two halves of a conversion: `out` moves the messages to the temporary queue, and `back` moves them from
+/// there to the final queue.
+package enum ConversionLeg: Sendable { case out, back }

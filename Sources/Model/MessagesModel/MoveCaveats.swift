@@ -28,7 +28,7 @@ package struct MoveCaveats: Hashable, Sendable {
         if placement.deadLetters != .none { withNewDeadLetterRoute += 1 }
     }
 
-    mutating func add(_ other: MoveCaveats) {
+    package mutating func add(_ other: MoveCaveats) {
         withoutPermission += other.withoutPermission
         withoutRetryRoute += other.withoutRetryRoute
         withNewKey += other.withNewKey

@@ -1,6 +1,6 @@
 import Foundation
 import WarrenAMQP
-package import WarrenManagementModel
+internal import WarrenManagementModel
 import WarrenTopology
 
 /// A protocol whose messages lose fields when they are read over AMQP 0-9-1, as seen on RabbitMQ 4.3 (RabbitMQ,

@@ -1,6 +1,7 @@
 import Testing
 import WarrenAMQPClient
 import WarrenClientPanels
+import WarrenCluster
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel

@@ -1,4 +1,5 @@
 import Testing
+import WarrenCluster
 import WarrenManagementModel
 
 @testable import WarrenDiagnosis

@@ -2,6 +2,7 @@ import Synchronization
 import Testing
 import WarrenManagementModel
 
+@testable import WarrenCluster
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
 

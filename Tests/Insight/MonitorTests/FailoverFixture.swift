@@ -1,5 +1,6 @@
 import WarrenManagementModel
 
+@testable import WarrenCluster
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
 

@@ -1,6 +1,7 @@
 import Testing
 import WarrenManagementModel
 
+@testable import WarrenCluster
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
 

@@ -4,6 +4,7 @@ import WarrenManagementModel
 import WarrenRecording
 import WarrenReports
 
+@testable import WarrenCluster
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
 

@@ -3,6 +3,7 @@ import Testing
 import WarrenManagementModel
 import WarrenTestSupport
 
+@testable import WarrenCluster
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
 

@@ -1,5 +1,6 @@
 import Testing
 import WarrenAudit
+import WarrenCluster
 import WarrenDiagnosis
 import WarrenManagementClient
 import WarrenManagementModel

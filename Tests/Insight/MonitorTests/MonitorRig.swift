@@ -1,6 +1,7 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 
+@testable import WarrenCluster
 @testable import WarrenMonitor
 
 extension EndpointCapabilities {

@@ -3,6 +3,7 @@ import WarrenBasics
 import WarrenManagementModel
 import WarrenReports
 
+@testable import WarrenCluster
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
 

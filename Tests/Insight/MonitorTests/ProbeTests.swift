@@ -1,5 +1,6 @@
 import Synchronization
 import Testing
+import WarrenCluster
 import WarrenDrillModel
 import WarrenManagementModel
 

@@ -2,6 +2,8 @@ import WarrenManagementModel
 
 /// What the Prometheus metrics say at one moment, in the terms of the management API. It completes the objects of a
 /// RabbitMQ whose statistics are off.
+///
+/// A new figure is a row of `Series.all`. ``CounterLedger`` adds up the counters of all nodes.
 struct BrokerFigures: Sendable {
     /// Why there are no counters, channels and totals, as a clause; nil if all nodes have answered.
     private(set) var problem: String?

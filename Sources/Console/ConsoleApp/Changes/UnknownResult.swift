@@ -41,7 +41,7 @@ extension ConsoleState {
     /// The notice that every panel shows while it is unknown whether the broker has applied a change.
     var unknownResultLine: String? {
         guard let first = unknownResults.first else { return nil }
-        let more = unknownResults.count > 1 ? " (and \((unknownResults.count - 1).grouped) more)" : ""
+        let more = Figures.andMore(unknownResults.count - 1, before: " (", after: ")")
         return "Result unknown for \(Figures.age(now - first.since)): \(first.title)\(more). It may still happen."
     }
 

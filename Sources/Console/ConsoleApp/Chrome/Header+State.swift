@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenChanges
+import WarrenCluster
 import WarrenClusterPanels
 import WarrenConfig
 import WarrenConsoleKit

@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenManagementModel
 import WarrenPanelKit
 
 /// All commands: the actions by their names, and the commands that need an argument.
@@ -78,9 +79,7 @@ enum CommandTable {
             let hint = Spelling.didYouMean(typed, among: entries.map(\.name), prefix: ":") ?? "Tab lists them all."
             throw CommandError("Unknown command :\(typed). \(hint)")
         }
-        let maxListed = 3
-        let names = matches.prefix(maxListed).map { ":" + $0.name }.joined(separator: ", ")
-        let more = matches.count > maxListed ? " and \(matches.count - maxListed) more" : ""
-        throw CommandError(":\(typed) matches \(names)\(more). Keep typing; Tab lists them.")
+        let names = Figures.some(matches.map { ":" + $0.name }, limit: 3)
+        throw CommandError(":\(typed) matches \(names). Keep typing; Tab lists them.")
     }
 }

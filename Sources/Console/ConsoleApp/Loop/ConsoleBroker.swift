@@ -5,6 +5,10 @@ package import WarrenMessagesModel
 package import WarrenMonitor
 
 /// Everything that belongs to one broker: how the console reaches it, and what the console may do there.
+///
+/// Anything that each broker has, such as an AMQP client, is a property here. `RemoteTarget+Console.swift` sets it, and
+/// its field in the configuration goes into `ContextFile`. ``ConsoleLoop`` keeps one ``ConsoleState`` and one
+/// ``Session`` for each open broker.
 package struct ConsoleBroker: Sendable {
     /// Its management endpoints, of which the first that answers is used; never empty.
     package let endpoints: [PollingClient.Endpoint]

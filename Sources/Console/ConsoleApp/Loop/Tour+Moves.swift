@@ -1,5 +1,6 @@
 import WarrenChanges
 import WarrenClientPanels
+import WarrenCluster
 import WarrenClusterPanels
 import WarrenConsoleKit
 import WarrenDiagnosis

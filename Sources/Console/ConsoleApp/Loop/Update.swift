@@ -1,4 +1,5 @@
 import WarrenChanges
+import WarrenCluster
 import WarrenConfig
 import WarrenConsoleKit
 import WarrenDiagnosis

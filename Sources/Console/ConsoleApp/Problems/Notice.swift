@@ -18,7 +18,7 @@ struct Notice: Hashable, Sendable {
     let lines: [String]
 
     /// The worst problem, and how many more there are.
-    var summary: String { lines[0] + (count > 1 ? " (and \((count - 1).grouped) more)" : "") }
+    var summary: String { lines[0] + Figures.andMore(count - 1, before: " (", after: ")") }
 
     /// Nil without problems. `currentContext` names the context on the screen.
     init?(_ problems: [Bell.Call], on currentContext: String) {
@@ -36,7 +36,7 @@ struct Notice: Hashable, Sendable {
     /// command is configured. Names from the broker are never passed as arguments.
     func command(_ notify: Notify) -> UserCommand? {
         guard !notify.command.isEmpty else { return nil }
-        let rest = count > lines.count ? ["and \((count - lines.count).grouped) more"] : []
+        let rest = count > lines.count ? [Figures.andMore(count - lines.count, before: "")] : []
         var command = UserCommand(words: notify.command, limit: notify.timeout, isOutputKept: false)
         // Keep secrets from the command. A nil value removes the variable from its environment.
         for name in notify.secretVariables { command.variables.updateValue(nil, forKey: name) }

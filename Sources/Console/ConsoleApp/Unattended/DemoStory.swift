@@ -1,4 +1,5 @@
 package import WarrenChanges
+import WarrenCluster
 import WarrenClusterPanels
 import WarrenDiagnosis
 import WarrenManagementModel

@@ -12,16 +12,19 @@ package enum TextTable {
                 widths[column] = min(widest, max(widths[column], TextWidth.of(text)))
             }
         }
-        return rows.map { cells in
-            cells.enumerated().map { column, text in
-                let isLastCell = column == cells.count - 1
-                if figures.contains(column) {
-                    // An extra space separates the last figure from the left-aligned text after it.
-                    let isBeforeText = column == figures.last && !isLastCell
-                    return TextWidth.padLeft(text, widths[column]) + (isBeforeText ? " " : "")
-                }
-                return isLastCell ? text : text.cell(widths[column])
-            }.joined(separator: " ")
-        }
+        return rows.map { line($0, widths: widths, figures: figures) }
+    }
+
+    /// One row with given column widths. A last cell that is no figure needs none.
+    package static func line(_ cells: [String], widths: [Int], figures: Range<Int>) -> String {
+        cells.enumerated().map { column, text in
+            let isLastCell = column == cells.count - 1
+            if figures.contains(column) {
+                // An extra space separates the last figure from the left-aligned text after it.
+                let isBeforeText = column == figures.last && !isLastCell
+                return TextWidth.padLeft(text, widths[column]) + (isBeforeText ? " " : "")
+            }
+            return isLastCell ? text : text.cell(widths[column])
+        }.joined(separator: " ")
     }
 }

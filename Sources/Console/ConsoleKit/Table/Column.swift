@@ -9,6 +9,9 @@ import WarrenBasics
 /// The two numbers are the width and the priority. If the table is too narrow, the columns with the highest priority
 /// number are dropped first, and those with 0 are never dropped. A column of width 0 is not shown, but a filter can
 /// still compare its values.
+///
+/// Saved preferences use its `id`, which is the name of its filter field or is set with `.id("…")`, and must never
+/// change. `ColumnWords` has the whole word for a short head.
 package struct Column<Item>: Sendable {
     package typealias Value = @Sendable (Item) -> FilterValue?
 

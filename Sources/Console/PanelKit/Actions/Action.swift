@@ -1,3 +1,4 @@
+package import WarrenChanges
 package import WarrenTerminal
 
 /// Something the user can do with a key or a command: its keys, texts, conditions and code. The footer, the help, the
@@ -19,6 +20,8 @@ package final class Action: Sendable {
     package let group: Group
     /// Whether it changes the broker: a read-only console refuses it.
     package let isDangerous: Bool
+    /// What it does to the broker, if it changes it.
+    package let operation: BrokerOperation.Kind
     /// Whether a row must be selected.
     package let needsSelection: Bool
     /// Further conditions. If one is not met, the action is greyed out and pressing its key shows the reason.
@@ -39,7 +42,8 @@ package final class Action: Sendable {
 
     package init(
         name: String, defaultKeys: [Key], label: String, description: String, scope: Scope = .panelsThatNameIt,
-        group: Group, isDangerous: Bool = false, needsSelection: Bool = false, needs: [Precondition] = [],
+        group: Group, isDangerous: Bool = false, operation: BrokerOperation.Kind = .other, needsSelection: Bool = false,
+        needs: [Precondition] = [],
         footerRank: Int? = nil, naming: Naming = .none,
         substitute: @escaping @Sendable (any PanelContext) -> Action? = { _ in nil },
         step: Step? = nil, run: (@Sendable (any PanelContext) -> [PanelEffect])? = nil
@@ -51,6 +55,7 @@ package final class Action: Sendable {
         self.scope = scope
         self.group = group
         self.isDangerous = isDangerous
+        self.operation = operation
         self.needsSelection = needsSelection
         self.needs = needs
         self.footerRank = footerRank

@@ -6,6 +6,9 @@ package import WarrenTerminal
 /// A form: text fields, choices and switches, one below the other.
 ///
 /// Submitting a valid form produces a ``FormSequel``. Text fields can complete names from the monitor's lists.
+///
+/// Its fields come from `Form+Field.swift`, each with a key from `FieldKey+All.swift`. `KnownSettings` lists the
+/// arguments and policy keys that forms complete and check.
 package struct Form: Sendable {
     /// What is wrong with the form, and in which field.
     package struct Problem: Error, Hashable {

@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenManagementModel
 package import WarrenMonitor
 
@@ -25,7 +26,7 @@ extension MonitorState {
                 return ownerOfTotals.map { restrictedUser in "only the vhosts of user \(restrictedUser)" }
             }
             return "no permission in vhost \(first)"
-                + (forbiddenVhosts.count == 1 ? "" : " and \(forbiddenVhosts.count - 1) more")
+                + Figures.andMore(forbiddenVhosts.count - 1)
         }
     }
 

@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenManagementModel
 import WarrenTopology
 
@@ -82,7 +83,7 @@ package struct BrokerSnapshot: Sendable {
             throw .forbidden(deniedName.map { "vhost '\($0)'" } ?? "the vhost to audit", tagNeeded: nil)
         }
         if let firstClosed = closedVhosts.first {
-            let others = closedVhosts.count == 1 ? "" : " and \(closedVhosts.count - 1) more"
+            let others = Figures.andMore(closedVhosts.count - 1)
             gaps.append(
                 "Vhost \(firstClosed.name)\(others) was not checked: the user has no permission there.")
         }

@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenDrillModel
 import WarrenManagementModel
 
@@ -50,26 +51,23 @@ extension AuditReport {
     private var markdownFindings: [String] {
         guard !findings.isEmpty else { return [] }
         let displayName = nameFormatter
-        let header = Self.tableRow("Severity", "Rule", "Object", "Path", "At risk", "Change", "Drill")
+        let heads = ["Severity", "Rule", "Object", "Path", "At risk", "Change", "Drill"]
         let rows = findings.map {
-            Self.tableRow(
+            [
                 $0.severity.rawValue, $0.rule.rawValue, displayName($0.subject.id), $0.path.drawing, $0.loss, $0.remedy,
-                $0.rule.drill.rawValue)
+                $0.rule.drill.rawValue,
+            ].map(Self.escaped)
         }
-        return ["", "## Findings", "", header, "| --- | --- | --- | --- | --- | --- | --- |"] + rows
+        return ["", "## Findings", ""] + PlainTable.markdown(heads, rows)
     }
 
     private var markdownGrades: [String] {
         guard !grades.isEmpty else { return [] }
         let displayName = nameFormatter
         let rows = queuesByGrade.map { grade, queues in
-            Self.tableRow(grade.rawValue, grade.meaning, queues.map(displayName).joined(separator: ", "))
+            [grade.rawValue, grade.meaning, queues.map(displayName).joined(separator: ", ")].map(Self.escaped)
         }
-        return ["", "## Queues", "", Self.tableRow("Grade", "Meaning", "Queues"), "| --- | --- | --- |"] + rows
-    }
-
-    private static func tableRow(_ cells: String...) -> String {
-        "| " + cells.map(Self.escaped).joined(separator: " | ") + " |"
+        return ["", "## Queues", ""] + PlainTable.markdown(["Grade", "Meaning", "Queues"], rows)
     }
 
     /// Escapes Markdown's markup, so that a queue's name cannot become a link or a picture.

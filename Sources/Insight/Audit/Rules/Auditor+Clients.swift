@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenManagementModel
 import WarrenTopology
 
@@ -125,7 +126,7 @@ extension Auditor {
     /// The end of a finding's path, which names the first of the consumers; nil if there are none.
     private func consumerSteps(_ consumers: [ConsumerInfo], via: String) -> [Path.Step]? {
         guard let first = consumers.first else { return nil }
-        let others = consumers.count > 1 ? " and \(consumers.count - 1) more" : ""
+        let others = Figures.andMore(consumers.count - 1)
         let name = Self.clientName(first.channelDetails, user: first.channelDetails?.user) + others
         return [Path.Step(.consumer, name, via: via, isWeak: true)]
     }

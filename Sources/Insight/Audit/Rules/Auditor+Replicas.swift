@@ -10,7 +10,7 @@ extension Auditor {
         guard queue.isDurable else { return [] }
         let memberCount = queue.info.members?.count ?? 0
         let onlineCount = queue.info.online?.count ?? memberCount
-        let hasLostMajority = memberCount > 0 && onlineCount * 2 <= memberCount
+        let hasLostMajority = memberCount > 0 && !Quorum(of: memberCount).isMet(by: onlineCount)
         let isReportedDown = ["down", "crashed", "stopped", "minority"].contains(queue.info.state)
         if hasLostMajority || isReportedDown { return [queueDownFinding(queue)] }
         return queue.kind == .classic ? mirrorFindings(for: queue) : [membershipFinding(for: queue)].compactMap { $0 }
@@ -46,8 +46,7 @@ extension Auditor {
                 remedy: growthAdvice, changes: additions)
         }
         let onlineCount = memberCount - offlineMembers.count
-        let majority = memberCount / 2 + 1
-        let hasSpareMember = onlineCount > majority
+        let hasSpareMember = Quorum(of: memberCount).spare(among: onlineCount) > 0
         guard !hasSpareMember else { return nil }
         return finding(
             .majorityAtRisk, .warning, queue,

@@ -2,6 +2,9 @@ import WarrenManagementModel
 import WarrenTopology
 
 /// Applies all rules to a snapshot of a broker. Each group of rules is an extension in a file of its own.
+///
+/// A new rule is a case of ``Rule``, its check in one of the extensions of this type, and a `RuleFixture` in the tests.
+/// ``AuditedQueue`` has the settings in force, `Route` follows bindings, and a ``FixStep`` is what the key `r` sends.
 struct Auditor {
     let snapshot: BrokerSnapshot
     let policies: PolicyIndex

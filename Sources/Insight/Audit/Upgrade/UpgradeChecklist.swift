@@ -1,6 +1,9 @@
 package import WarrenManagementModel
 
 /// What must be done before the next supported step of an upgrade of RabbitMQ.
+///
+/// A new release of RabbitMQ is a row of `Version.upgradeTable`. A new ``UpgradeRule`` has its words and its source,
+/// and ``UpgradeFinder`` finds its objects.
 package struct UpgradeChecklist: Sendable {
     /// One object that a rule has found.
     package struct Item: Hashable, Sendable {

@@ -3,6 +3,8 @@ package import WarrenManagementModel
 import WarrenTopology
 
 /// The differences between a broker and a source of definitions. An import sends these differences and nothing else.
+///
+/// ``Definition`` decides what is taken as equal, and `obstacle` what an import leaves out.
 package struct DefinitionsComparison: Hashable, Sendable {
     package struct Request: Hashable, Sendable {
         package let source: DefinitionsSource
@@ -32,7 +34,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
     package let request: Request
     package let broker: EndpointCapabilities
     package let brokerItems: [Definition.ID: Definition]
-    /// The differences, sorted by verdict, kind, vhost and name.
+    /// The differences, sorted by effect, kind, vhost and name.
     package private(set) var differences: [Difference] = []
     /// The number of items that are the same on both sides.
     private(set) var equalCount = 0
@@ -61,7 +63,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
             throw .notBegun("the comparison", reason: "\(request.source.name) has nothing in vhost '\(vhost)'")
         }
         compareItems(ids, with: sourceItems)
-        differences.sort { ($0.verdict.label.rank, $0.item.id) < ($1.verdict.label.rank, $1.item.id) }
+        differences.sort { ($0.effect.label.rank, $0.item.id) < ($1.effect.label.rank, $1.item.id) }
     }
 
     /// Throws unless it is clear to which vhost each item of the source belongs.
@@ -103,7 +105,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
                 continue
             }
             if difference.isSent, let reason = obstacle(to: difference, sentItems) {
-                difference.verdict = .blocked(reason)
+                difference.effect = .blocked(reason)
             }
             // An item that has just been blocked no longer counts as sent.
             if difference.isSent { sentItems[id] = new }
@@ -242,14 +244,14 @@ package struct DefinitionsComparison: Hashable, Sendable {
     package var sentCount: Int { differences.count(where: \.isSent) }
 
     /// The number of items that are new or different in the source, but cannot be imported.
-    package var blockedCount: Int { differences.count { if case .blocked = $0.verdict { true } else { false } } }
+    package var blockedCount: Int { differences.count { if case .blocked = $0.effect { true } else { false } } }
 
     /// The counts in one line: "3 to add, 1 to change, 40 equal".
     package var summary: String {
         let countsWithLabels = [
-            (differences.count { $0.verdict == .added }, "to add"),
-            (differences.count { $0.verdict == .changed }, "to change"),
-            (blockedCount, "cannot be imported"), (differences.count { $0.verdict == .onlyHere }, "only here"),
+            (differences.count { $0.effect == .added }, "to add"),
+            (differences.count { $0.effect == .changed }, "to change"),
+            (blockedCount, "cannot be imported"), (differences.count { $0.effect == .onlyHere }, "only here"),
         ]
         let counts = countsWithLabels.filter { count, _ in count > 0 }.map { count, label in
             "\(count.grouped) \(label)"

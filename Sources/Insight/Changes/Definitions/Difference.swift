@@ -2,7 +2,7 @@ import WarrenManagementModel
 
 /// An item in which a source differs from the broker, and what an import does about it.
 package struct Difference: Hashable, Sendable {
-    package enum Verdict: Hashable, Sendable {
+    package enum Effect: Hashable, Sendable {
         /// Only the source has it, and an import adds it.
         case added
         /// Both have it, and an import replaces it.
@@ -12,7 +12,7 @@ package struct Difference: Hashable, Sendable {
         /// Only the broker has it. It is kept, because an import deletes nothing.
         case onlyHere
 
-        /// The symbol and the word that show the verdict, and its rank when differences are sorted.
+        /// The symbol and the word that show the effect, and its rank when differences are sorted.
         package var label: (sign: String, word: String, rank: Int) {
             switch self {
             case .added: ("+", "add", 0)
@@ -31,7 +31,7 @@ package struct Difference: Hashable, Sendable {
         package let source: String?
     }
 
-    package var verdict: Verdict
+    package var effect: Effect
     /// The source's version of the item, or the broker's version if the source does not have it.
     package let item: Definition
     /// Whether both sides have the item.
@@ -44,7 +44,7 @@ package struct Difference: Hashable, Sendable {
         guard let item = source ?? here, here?.fields != source?.fields else { return nil }
         self.item = item
         isInBoth = here != nil && source != nil
-        verdict =
+        effect =
             switch (here, source) {
             case (nil, _): .added
             case (_, nil): .onlyHere
@@ -76,7 +76,7 @@ package struct Difference: Hashable, Sendable {
     }
 
     /// Whether an import would send this item to the broker.
-    package var isSent: Bool { verdict == .added || verdict == .changed }
+    package var isSent: Bool { effect == .added || effect == .changed }
 
     /// The differing fields in one line, such as "max-length: 5 → 9" or "type=quorum".
     package var details: String {
@@ -98,7 +98,7 @@ package struct Difference: Hashable, Sendable {
 
     /// What an import does, as a sentence.
     package var consequence: String {
-        switch verdict {
+        switch effect {
         case .added: "An import adds it."
         case .changed: "An import replaces it."
         case .blocked(let reason): "Not imported: \(reason)."
@@ -109,9 +109,9 @@ package struct Difference: Hashable, Sendable {
     /// The difference in one line for the command line, such as "+ queue orders in shop: type=quorum".
     package var line: String {
         let vhostSuffix = item.id.vhost.isEmpty || item.id.kind == .vhost ? "" : " in \(item.id.vhost)"
-        let reason = if case .blocked(let reason) = verdict { " (\(reason))" } else { "" }
+        let reason = if case .blocked(let reason) = effect { " (\(reason))" } else { "" }
         let detailsSuffix = details.isEmpty ? "" : ": " + details
-        return "\(verdict.label.sign) \(item.id.kind.noun) \(item.title)\(vhostSuffix)\(detailsSuffix)\(reason)"
+        return "\(effect.label.sign) \(item.id.kind.noun) \(item.title)\(vhostSuffix)\(detailsSuffix)\(reason)"
     }
 }
 
@@ -121,7 +121,7 @@ extension Difference: Encodable {
     /// Encodes only what the screen shows, because the item itself may contain a hash or a password.
     package func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(verdict.label.word, forKey: .import)
+        try container.encode(effect.label.word, forKey: .import)
         try container.encode(item.id.kind.noun, forKey: .kind)
         try container.encode(item.id.vhost, forKey: .vhost)
         try container.encode(item.title, forKey: .name)

@@ -1,3 +1,4 @@
+import WarrenCluster
 import WarrenDiagnosis
 package import WarrenManagementModel
 

@@ -79,14 +79,14 @@ extension DefinitionsComparison {
 
     /// What an import does, for its confirmation. `isFiltered` says whether a filter hides some of the differences.
     fileprivate func sentences(isFiltered: Bool) -> [String] {
-        // A sentence such as "Added: queue 3, exchange 1."; nil if no difference has this verdict.
-        func countsByKind(_ verdict: Difference.Verdict, _ verb: String) -> String? {
-            let byKind = Dictionary(grouping: differences.filter { $0.verdict == verdict }, by: \.item.id.kind)
+        // A sentence such as "Added: queue 3, exchange 1."; nil if no difference has this effect.
+        func countsByKind(_ effect: Difference.Effect, _ verb: String) -> String? {
+            let byKind = Dictionary(grouping: differences.filter { $0.effect == effect }, by: \.item.id.kind)
             let counts = byKind.sorted { $0.key.rawValue < $1.key.rawValue }
                 .map { "\($0.key.noun) \($0.value.count.grouped)" }
             return counts.isEmpty ? nil : "\(verb): \(counts.joined(separator: ", "))."
         }
-        let addsVhost = differences.contains { $0.verdict == .added && $0.item.id.kind == .vhost }
+        let addsVhost = differences.contains { $0.effect == .added && $0.item.id.kind == .vhost }
         let newVhostNote = addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil
         let blockedNote = blockedCount == 0 ? "" : " \(blockedCount.grouped) cannot be imported."
         return [

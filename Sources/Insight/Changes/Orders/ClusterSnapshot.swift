@@ -1,4 +1,6 @@
-package import WarrenDiagnosis
+import WarrenBasics
+package import WarrenCluster
+internal import WarrenDiagnosis
 package import WarrenManagementModel
 import WarrenMonitor
 
@@ -145,9 +147,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
 
     /// Names the first few queues and counts the rest: "a, b, c and 4 more".
     package static func list(_ queues: [QueueID]) -> String {
-        let maxNames = 3
-        let names = queues.prefix(maxNames).map(\.name).joined(separator: ", ")
-        return queues.count > maxNames ? "\(names) and \((queues.count - maxNames).grouped) more" : names
+        Figures.some(queues.map(\.name), limit: 3)
     }
 }
 

@@ -38,19 +38,15 @@ struct PolicyReach: Hashable, Sendable {
             total: page.filteredCount, exchanges: exchanges)
     }
 
-    /// Maximum number of names in a sentence; the others are counted.
-    private static let namesShown = 5
-
     /// What clearing the policy does, in whole sentences. `age` is the text that says how old the data is.
     func sentences(age: String) -> [String] {
-        let names = queues.prefix(Self.namesShown).joined(separator: ", ")
-        let moreSuffix = queues.count > Self.namesShown ? " and \((queues.count - Self.namesShown).grouped) more" : ""
+        let names = Figures.some(queues)
         let scope = readCount < total ? "\(readCount.grouped) checked, \(total.grouped) in total" : "\(total.grouped)"
         let count = queues.count.counting("queue")
         let reachSentence =
             queues.isEmpty
             ? "It applies to no queue (out of \(scope); \(age))."
-            : "It applies to \(count) (out of \(scope); \(age)): \(names)\(moreSuffix)."
+            : "It applies to \(count) (out of \(scope); \(age)): \(names)."
         var sentences = queues.isEmpty && !exchanges.isEmpty ? [] : [reachSentence]
         if !exchanges.isEmpty {
             sentences.append("It applies to \(exchanges.count.counting("exchange")): \(Figures.some(exchanges)).")

@@ -1,3 +1,4 @@
+import WarrenCluster
 import WarrenDiagnosis
 package import WarrenManagementModel
 import WarrenMessagesModel
@@ -47,9 +48,9 @@ extension QueueInfo {
     /// Checks both the queue's state and the list of nodes, because either may be out of date. A drained node counts
     /// as down, because it has stopped its members.
     package func majorityRefusal(among nodes: [NodeInfo]) -> String? {
-        let downNodes = nodes.filter { $0.running == false || $0.beingDrained == true }.map(\.name)
+        let downNodes = nodes.filter { $0.isListedAsDown || $0.beingDrained == true }.map(\.name)
         let members = Set(self.members ?? [])
-        let isMinority = !members.isEmpty && members.subtracting(downNodes).count <= members.count / 2
+        let isMinority = !members.isEmpty && !Quorum(of: members.count).isMet(by: members.subtracting(downNodes).count)
         guard isMinority || self.state == "minority" else { return nil }
         return "the queue is unavailable: most members are unreachable"
     }

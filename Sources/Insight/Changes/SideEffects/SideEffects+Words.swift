@@ -92,7 +92,7 @@ extension SideEffects {
     private static func sentences(for findings: [Finding]) -> [String] {
         findings.uniqued(on: \.rule).map { finding in
             let otherCount = findings.count { $0.rule == finding.rule } - 1
-            let others = otherCount > 0 ? " and \(otherCount.grouped) more" : ""
+            let others = Figures.andMore(otherCount)
             return "New audit finding for \(finding.subject.title)\(others): \(finding.loss)"
         }
     }

@@ -125,10 +125,3 @@ extension Double {
         return "\(Figures.rate(perMinute))/min"
     }
 }
-
-extension [String] {
-    /// "a", "a and b", "a, b and 3 more".
-    package var listed: String {
-        count > 2 ? "\(self[0]), \(self[1]) and \((count - 2).grouped) more" : joined(separator: " and ")
-    }
-}

@@ -45,6 +45,10 @@ package struct Remedy: Sendable, Codable {
 /// The rule for one kind of problem. Its static members detect the problem, and an instance holds the evidence.
 ///
 /// Each rule has a file in `States`, `Symptoms` or `Causes`, and a case in ``Problem/Kind``.
+///
+/// A new rule has its own file in the folder of its `Layer`, and a case of ``Problem/Kind``. Put the case before the
+/// kinds that the rule `explains`. A cause starts from a sign of `QueueFacts.waitingSymptom`, `repeatingSymptom` or
+/// `disappearingSymptom`. A new list needs a ``Source``, a ``Reading`` and its request in `Source+Reading.swift`.
 protocol ProblemRule: Cause {
     static var kind: Problem.Kind { get }
     static var layer: Layer { get }

@@ -2,6 +2,9 @@ import WarrenBasics
 package import WarrenManagementModel
 
 /// Something that was not checked, so that a problem there would not show.
+///
+/// ``isEssential`` decides which gaps make the health unknown. `BlindSpotTests` replays real answers with one faulty
+/// request at a time.
 package enum Gap: Hashable, Sendable, Codable {
     /// Numbers of queues by the name of their virtual host.
     package typealias Queues = [String: Int]

@@ -1,3 +1,4 @@
+package import WarrenCluster
 package import WarrenManagementModel
 
 /// One answer of a broker. A list has all objects that the user may see; ``BrokerProfile`` says which those are.

@@ -70,7 +70,7 @@ struct NodeDown: ProblemRule {
                 + "The side that restarts loses its messages, even with autoheal."
         }
         if node.state == .degraded { return "Its quorum queues can tolerate one less failure." }
-        let hasMajority = serving * 2 > nodes
+        let hasMajority = Quorum(of: nodes).isMet(by: serving)
         if hasMajority {
             let quorumOutlook =
                 away > 1
@@ -81,7 +81,7 @@ struct NodeDown: ProblemRule {
                 + " Deliveries may pause where it had the consumers; the Failover panel shows that."
         }
         // Nodes in an unknown state may still make up a majority.
-        let hasLostMajority = away * 2 >= nodes
+        let hasLostMajority = Quorum(of: nodes).isBlocked(by: away)
         return hasLostMajority ? "Without a majority, quorum queues and topology changes are blocked." : nil
     }
 

@@ -33,7 +33,7 @@ struct QueueDown: ProblemRule {
             if mayBeOutdated, !isAlreadyOpen { return nil }
             let nodes = queue.members ?? queue.node.map { [$0] } ?? []
             // The state is plausible if at least half of the queue's nodes are known to be down.
-            let isExplained = nodes.count(where: downNodes.contains) * 2 >= nodes.count
+            let isExplained = Quorum(of: nodes.count).isBlocked(by: nodes.count(where: downNodes.contains))
             // An unexplained "minority" may be left over from a frozen node. Ignore it if a node may just have resumed,
             // or if these are the first readings, because the console may have started just after a freeze.
             let timeObserved = (record.readAt ?? record.firstSeen) - record.firstSeen
@@ -44,7 +44,7 @@ struct QueueDown: ProblemRule {
             let cutOffMembers = nodes.filter(cutOffNodes.contains)
             let cause = Self(
                 state: queue.state ?? "", nodes: nodes, hasDownNode: !downMembers.isEmpty,
-                smallSide: cutOffMembers.count * 2 > nodes.count ? cutOffMembers : nil)
+                smallSide: Quorum(of: nodes.count).isMet(by: cutOffMembers.count) ? cutOffMembers : nil)
             return cause.detection(
                 cause.isPaused ? .warning : .critical, .queue(queue.id), with: downMembers, lasted: 0)
         }

@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenCluster
 import WarrenDiagnosis
 import WarrenManagementModel
 
@@ -438,23 +439,6 @@ struct NodeWatch: Sendable {
         guard let firstQueue = candidates.first else { return [] }
         guard let askedNode = node(at: endpoint) else { return [firstQueue] }
         return [firstQueue] + longestWaitingFirst.covering(\.members, beside: firstQueue.members + [askedNode])
-    }
-}
-
-extension Array {
-    /// A small set of these queues that covers every node on which any of them has a member. Earlier queues are
-    /// preferred.
-    ///
-    /// - Parameter covered: The nodes that need no further queue.
-    func covering(_ members: (Element) -> [String], beside covered: [String] = []) -> [Element] {
-        var uncoveredNodes = Set(flatMap(members)).subtracting(covered)
-        var chosenQueues: [Element] = []
-        func newNodeCount(_ queue: Element) -> Int { members(queue).count(where: uncoveredNodes.contains) }
-        while !uncoveredNodes.isEmpty, let bestQueue = self.max(by: { newNodeCount($0) < newNodeCount($1) }) {
-            chosenQueues.append(bestQueue)
-            uncoveredNodes.subtract(members(bestQueue))
-        }
-        return chosenQueues
     }
 }
 

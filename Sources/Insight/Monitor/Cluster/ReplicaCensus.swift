@@ -1,5 +1,6 @@
 import WarrenBasics
-package import WarrenDiagnosis
+package import WarrenCluster
+internal import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// The queues of a broker with the nodes that hold them, as the evidence for a ``StopCheck``.

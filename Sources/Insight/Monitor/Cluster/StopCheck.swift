@@ -1,4 +1,5 @@
 package import WarrenBasics
+import WarrenCluster
 import WarrenDiagnosis
 package import WarrenManagementModel
 import WarrenPattern

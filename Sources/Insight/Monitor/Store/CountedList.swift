@@ -3,6 +3,10 @@ import WarrenPattern
 
 /// The queue list for a broker with many queues. It sorts and filters the counts of all queues locally, and builds a
 /// page from them. The visible rows are read individually to get their other figures.
+///
+/// `RemoteEndpoint.census` reads the counts of all queues, and ``Store/counting`` decides between that and the broker's
+/// pages. The rows in the console's ``Focus`` are read in full. `QueueTable` keeps the quiet queues out of the
+/// diagnosis.
 struct CountedList: Sendable {
     /// A queue that was read individually, with all its figures.
     private struct Details {

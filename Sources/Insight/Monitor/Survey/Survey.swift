@@ -1,4 +1,5 @@
 package import WarrenBasics
+import WarrenCluster
 package import WarrenDiagnosis
 package import WarrenManagementModel
 

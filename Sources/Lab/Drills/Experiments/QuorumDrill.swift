@@ -43,7 +43,7 @@ struct QuorumDrill {
     private func declare(_ name: String, _ arguments: FieldTable = [:]) async throws -> (
         queue: String, leader: DrillNode
     ) {
-        guard bench.product != "LavinMQ" else { throw DrillError.skipped("LavinMQ has no quorum queues") }
+        guard bench.broker.has(.quorumQueues) else { throw DrillError.skipped("\(bench.product) has no quorum queues") }
         let queue = try await bench.declareQueue(
             name, on: bench.last, FieldTable.quorum(members: bench.nodes.count).with(arguments))
         return (queue, try await bench.home(of: queue, declaredOn: bench.last))
@@ -93,7 +93,7 @@ struct QuorumDrill {
     private func checkMinorityDown() async throws -> Outcome {
         let (queue, _) = try await declareWithAllMembers("minority")
         // Crash the largest possible minority.
-        for node in bench.nodes.suffix((bench.nodes.count - 1) / 2) { try await bench.crash(node) }
+        for node in bench.nodes.suffix(Quorum(of: bench.nodes.count).toleratedFailures) { try await bench.crash(node) }
         let traffic = Traffic(bench, queue: queue)
         let secondRunningNode = bench.running[1]
         try await traffic.run(publishers: [bench.first], consumers: [secondRunningNode]) {
@@ -112,7 +112,7 @@ struct QuorumDrill {
         let client = try await bench.publisher(at: bench.first)
         try await client.fill(0..<Self.messageCount, to: .queue(queue))
         // Crash just enough nodes to leave no majority: half of them, rounded up.
-        let crashCount = (bench.nodes.count + 1) / 2
+        let crashCount = Quorum(of: bench.nodes.count).toleratedFailures + 1
         for node in bench.nodes.suffix(crashCount).reversed() { try await bench.crash(node) }
         let runningCount = bench.running.count
         let (answers, symptom) = try await publishWithoutMajority(to: queue, with: client)

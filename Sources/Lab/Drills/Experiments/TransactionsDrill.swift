@@ -155,10 +155,10 @@ struct TransactionsDrill {
     /// transaction is atomic, so on other brokers a partial transaction "fails as documented".
     private func atomicityOutcome(_ isAtomic: Bool, _ saw: String, figures: [String: Int] = [:]) -> Outcome {
         var outcome = Outcome(holds: isAtomic, saw, figures: figures)
-        if !isAtomic, bench.product != "Warren" {
+        if !isAtomic, !bench.broker.has(.atomicTransactions) {
             outcome.verdict = .failsAsDocumented
             outcome.saw +=
-                bench.product == "RabbitMQ"
+                bench.broker.has(.disclaimsAtomicTransactions)
                 ? " RabbitMQ promises no atomic transactions (\"Broker Semantics\")."
                 : " AMQP 0-9-1 promises them only for one queue (class tx)."
         }
@@ -206,7 +206,8 @@ struct TransactionsDrill {
             "The open transaction was complete after \(timesComplete) of \(Self.crashCount) crashes, "
                 + "and absent after \(timesAbsent). "
                 + "The \(totalCommits.grouped) committed ones were complete."
-                + (bench.product == "Warren" ? "" : " That may be luck: AMQP 0-9-1 promises it only for one queue."),
+                + (bench.broker.has(.atomicTransactions)
+                    ? "" : " That may be luck: AMQP 0-9-1 promises it only for one queue."),
             figures: ["crashes": Self.crashCount, "lost": 0, "partial": 0])
     }
 

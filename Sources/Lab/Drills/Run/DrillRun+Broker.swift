@@ -291,7 +291,9 @@ extension DrillRun {
     /// Waits a few seconds before a crash experiment, because the drills test a broker in steady use, not one that has
     /// only just been set up. The wait is skipped for Warren, and if the drill cannot crash nodes.
     func pauseBeforeCrashes() async throws {
-        if product != "Warren", target.control != nil { try await Task.sleep(for: Self.idleTimeBeforeCrashes) }
+        if !broker.has(.syncsDeclarations), target.control != nil {
+            try await Task.sleep(for: Self.idleTimeBeforeCrashes)
+        }
     }
 
     /// Crashes a node, and verifies the crash by waiting until a connection to that node ends.

@@ -24,7 +24,7 @@ enum DrillError: Error, CustomStringConvertible {
 
 /// The result of one experiment: its verdict, a description of what happened, and its measurements.
 struct Outcome {
-    var verdict: DrillReport.Verdict
+    var verdict: DrillReport.Conclusion
     /// A description of what happened, for the report.
     var saw: String
     var figures: [String: Double]
@@ -102,6 +102,12 @@ final class DrillRun: Sendable {
     var first: DrillNode { nodes[0] }
     /// The broker's name without its version.
     var product: Substring { state.withLock { $0.product.prefix { $0 != " " } } }
+    /// How the broker behaves, by the product and the version that it names over AMQP.
+    var broker: BrokerTraits {
+        let version = state.withLock { $0.product.split(separator: " ").last ?? "" }
+        return BrokerTraits(EndpointCapabilities.Product(name: String(product)), version: String(version))
+    }
+
     var vhost: String { target.nodes[0].virtualHost }
 
     func random(in range: ClosedRange<Int>) -> Int { state.withLock { Int.random(in: range, using: &$0.random) } }

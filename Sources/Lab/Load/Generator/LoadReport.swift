@@ -1,3 +1,5 @@
+import WarrenBasics
+
 /// The results of one round.
 package struct LoadReport: Hashable, Sendable, Codable {
     package var plan: LoadPlan
@@ -82,7 +84,7 @@ package struct LoadReport: Hashable, Sendable, Codable {
             firstRate = baselineRate
             rows.append(row(for: medianRound, baselineRate: baselineRate))
         }
-        return alignColumns(of: rows)
+        return PlainTable.lines(rows).joined(separator: "\n")
     }
 
     private static func row(for round: LoadReport, baselineRate: Double) -> [String] {
@@ -92,17 +94,6 @@ package struct LoadReport: Hashable, Sendable, Codable {
             round.broker, round.product, String(Int(round.rate)), ratio, decimal(round.megabytesPerSecond),
             cpuPerMessage, latency(round.confirmLatency), latency(round.deliveryLatency),
         ]
-    }
-
-    /// Joins the rows into lines of text, with each cell padded to the widest cell of its column.
-    private static func alignColumns(of rows: [[String]]) -> String {
-        let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
-        var lines: [String] = []
-        for row in rows {
-            let cells = zip(row, widths).map { text, width in text + String(repeating: " ", count: width - text.count) }
-            lines.append(cells.joined(separator: "  ").trimmingTrailingSpaces())
-        }
-        return lines.joined(separator: "\n")
     }
 
     private static let confirmTitle = "CONFIRM us p50/p99/p99.9/max"
@@ -117,13 +108,5 @@ package struct LoadReport: Hashable, Sendable, Codable {
         let hundredths = Int((value * 100).rounded())
         let fraction = hundredths % 100
         return "\(hundredths / 100).\(fraction < 10 ? "0" : "")\(fraction)"
-    }
-}
-
-extension String {
-    fileprivate func trimmingTrailingSpaces() -> String {
-        var text = self
-        while text.last == " " { text.removeLast() }
-        return text
     }
 }

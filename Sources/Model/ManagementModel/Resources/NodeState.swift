@@ -33,4 +33,13 @@ package enum NodeState: String, Hashable, Sendable, Codable {
     /// Whether the non-replicated queues on the node are known to be unavailable. In some states, neither this nor
     /// ``isServing`` is true.
     package var isAway: Bool { !isServing && self != .degraded && self != .unknown }
+
+    /// Whether the node runs, but does not reach a majority of the nodes.
+    package var isApart: Bool { self == .cutOff || self == .minority }
+
+    /// Whether the node may be part of a majority. One that is starting or in a minority serves no clients, but it runs.
+    package var mayVote: Bool { !isAway || self == .minority || self == .starting }
+
+    /// Whether the node runs, but its members of quorum queues and streams do not.
+    package var hasStoppedMembers: Bool { self == .draining || self == .degraded }
 }

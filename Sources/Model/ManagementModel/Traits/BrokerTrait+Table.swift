@@ -12,6 +12,18 @@ extension BrokerTrait {
     /// - Source: LavinMQ 2.9.1's recorded answers
     package static let quorumQueues = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
+    /// A transaction is atomic across queues and crashes.
+    /// - Source: docs/reliability/drills.md
+    package static let atomicTransactions = BrokerTrait(warren: .all)
+
+    /// Its documentation says that transactions are not atomic.
+    /// - Source: RabbitMQ, "Broker Semantics"
+    package static let disclaimsAtomicTransactions = BrokerTrait(rabbitMQ: .all)
+
+    /// A declaration is on the disk when it is answered, so a crash may follow at once.
+    /// - Source: docs/engine.md
+    package static let syncsDeclarations = BrokerTrait(warren: .all)
+
     /// It has streams.
     /// - Source: docs/broker/clients.md
     package static let streams = BrokerTrait(rabbitMQ: .all, lavinMQ: .all, other: .all)

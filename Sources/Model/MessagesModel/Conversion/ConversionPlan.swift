@@ -7,21 +7,21 @@ package import WarrenTopology
 package struct ConversionPlan: Sendable {
     /// What a conversion must remember once the classic queue is deleted. It is kept in an argument of the temporary
     /// queue, so that any process can finish the work. Brokers ignore arguments that do not begin with `x-`.
-    struct Record: Sendable, Codable {
+    package struct Record: Sendable, Codable {
         static let argument = "warren-conversion"
 
         /// The durability and the arguments that the classic queue was declared with.
-        var durable: Bool
-        var arguments: [String: JSONValue]
+        package var durable: Bool
+        package var arguments: [String: JSONValue]
         /// The policy that gives the quorum queue the settings of the classic one; nil if it needs none.
-        var policy: PolicyInfo?
+        package var policy: PolicyInfo?
         /// The delivery limit that the quorum queue is declared with; nil if it has none, or gets it from its policy.
         var deliveryLimit: Int?
 
         /// The settings with which a rollback declares the classic queue again.
-        var classic: QueueSettings { QueueSettings(durable: durable, arguments: arguments) }
+        package var classic: QueueSettings { QueueSettings(durable: durable, arguments: arguments) }
         /// The settings with which the quorum queue is declared.
-        var quorum: QueueSettings {
+        package var quorum: QueueSettings {
             var settings = QueueSettings(type: .quorum, arguments: forQuorumQueue(arguments, prefix: "x-"))
             if let deliveryLimit { settings.arguments["x-delivery-limit"] = .integer(deliveryLimit) }
             return settings
@@ -36,23 +36,23 @@ package struct ConversionPlan: Sendable {
     package private(set) var details: [String] = []
     /// What the user must do first, and what changes for clients.
     package private(set) var warnings: [String] = []
-    private(set) var record = Record(durable: true, arguments: [:])
-    private(set) var temporary = QueueSettings()
+    package private(set) var record = Record(durable: true, arguments: [:])
+    package private(set) var temporary = QueueSettings()
     /// The length and size limits of the new quorum queue, which its messages must fit; nil if there are none to check.
     private(set) var capacity: QueueBehaviour.Capacity?
 
     /// The exchanges through which the queue's messages cannot be republished, because other queues would get copies.
-    private(set) var sharedExchanges: [String] = []
+    package private(set) var sharedExchanges: [String] = []
     /// The permissions needed to republish the messages through their original exchanges.
-    private(set) var permissions: Set<WritePermission> = []
+    package private(set) var permissions: Set<WritePermission> = []
     /// Whether messages now in the queue may get a different exchange or routing key ("readdressing"), so that their
     /// retries no longer reach the queue. The user must confirm that separately.
     package private(set) var readdressesMessages = false
 
     /// Whether the user allowed readdressing in the run that was interrupted.
-    private(set) var hasAllowedReaddressing = false
+    package private(set) var hasAllowedReaddressing = false
     /// The argument of the temporary queue that records ``hasAllowedReaddressing``.
-    static let readdressingArgument = "warren-readdressing"
+    package static let readdressingArgument = "warren-readdressing"
 
     /// How the quorum queue is declared, and the policy that is added for it.
     package var outcome: (settings: QueueSettings, policy: PolicyInfo?) { (record.quorum, record.policy) }
@@ -101,7 +101,7 @@ package struct ConversionPlan: Sendable {
     private static let propertyBytes = 64
 
     /// Throws if the `ready` messages would exceed the length limits of the new queue.
-    func requireRoom(for ready: Int, at endpoint: any Inspecting) async throws(EndpointError) {
+    package func requireRoom(for ready: Int, at endpoint: any Inspecting) async throws(EndpointError) {
         guard let capacity else { return }
         let exceedsLength = ready > (capacity.maxLength ?? .max)
         var exceedsBytes = false
@@ -552,5 +552,10 @@ private func settingsText(_ settings: [String: JSONValue]) -> String {
 }
 
 extension EndpointError {
-    static func conversion(_ reason: String) -> EndpointError { .notBegun("the conversion", reason: reason) }
+    package static func conversion(_ reason: String) -> EndpointError { .notBegun("the conversion", reason: reason) }
+}
+
+extension String {
+    /// Whether this names the temporary exchange of a conversion.
+    package var isOfConversion: Bool { ConversionNames.isTemporary(ObjectID(vhost: "", name: self)) }
 }

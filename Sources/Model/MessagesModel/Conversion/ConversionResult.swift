@@ -24,9 +24,11 @@ package struct ConversionResult: Hashable, Sendable {
     package var late = 0
     /// Whether an earlier run was interrupted.
     package var wasResumed = false
-    var moveCaveats = MoveCaveats()
+    package var moveCaveats = MoveCaveats()
     /// Messages that the broker could drop, such as those with a TTL.
     package var atRisk: [MessagesAtRisk] = []
+
+    package init(names: ConversionNames) { self.names = names }
 
     /// The error text for a conversion that was rolled back or is unfinished; nil if it succeeded or was not needed.
     package var problem: String? {

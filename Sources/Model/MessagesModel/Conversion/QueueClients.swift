@@ -1,19 +1,19 @@
 import WarrenBasics
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// The clients that use a queue, according to the broker's statistics, which are a few seconds old.
-struct QueueClients {
+package struct QueueClients {
     private(set) var consumers: [String] = []
     /// The clients that may be publishing to the queue; nil if it receives no messages. Brokers do not report who
     /// publishes to a queue, so these are all clients that publish in its vhost.
-    private(set) var publishers: [String]?
+    package private(set) var publishers: [String]?
 
     /// Whether a client has used the queue in the last minutes without being a consumer.
     private(set) var recentUse: RecentUse
 
     /// Reads a queue's clients. Pass true as `isGrowing` if the queue's length was seen to rise. The statistics alone
     /// can miss incoming messages, because they do not count dead letters as publishes.
-    static func read(
+    package static func read(
         _ id: QueueID, isGrowing: Bool = false, at endpoint: any Inspecting
     ) async throws(EndpointError) -> QueueClients {
         let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
@@ -45,7 +45,7 @@ struct QueueClients {
     }
 
     /// The clients as text, such as "it is consumed by …"; nil if the queue seems unused.
-    var summary: String? {
+    package var summary: String? {
         func names(_ clients: [String]) -> String { Figures.some(Set(clients).sorted()) }
         var parts: [String] = []
         if !consumers.isEmpty { parts.append("it is consumed by \(names(consumers))") }

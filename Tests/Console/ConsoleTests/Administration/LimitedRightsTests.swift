@@ -4,6 +4,7 @@ import WarrenManagementModel
 import WarrenQueuePanels
 import WarrenTerminal
 
+@testable import WarrenCluster
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor

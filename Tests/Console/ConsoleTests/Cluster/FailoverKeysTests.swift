@@ -5,6 +5,7 @@ import WarrenPanelKit
 import WarrenTerminal
 
 @testable import WarrenChanges
+@testable import WarrenCluster
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis

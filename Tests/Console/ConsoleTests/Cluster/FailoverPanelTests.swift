@@ -4,6 +4,7 @@ import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
 
+@testable import WarrenCluster
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis

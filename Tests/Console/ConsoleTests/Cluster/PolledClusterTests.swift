@@ -4,6 +4,7 @@ import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
 
+@testable import WarrenCluster
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

@@ -3,6 +3,7 @@ import WarrenChanges
 import WarrenManagementModel
 import WarrenPanelKit
 
+@testable import WarrenCluster
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis

@@ -1,5 +1,6 @@
 import Testing
 import WarrenAdminPanels
+import WarrenChanges
 import WarrenClientPanels
 import WarrenConsoleKit
 import WarrenDiagnosis

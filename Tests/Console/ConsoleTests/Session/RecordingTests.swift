@@ -8,6 +8,7 @@ import WarrenQueuePanels
 import WarrenTerminal
 
 @testable import WarrenChanges
+@testable import WarrenCluster
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
 @testable import WarrenRecording

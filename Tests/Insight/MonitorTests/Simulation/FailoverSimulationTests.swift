@@ -6,6 +6,7 @@ import WarrenRecording
 import WarrenReports
 import WarrenTestSupport
 
+@testable import WarrenCluster
 @testable import WarrenMonitor
 
 @Test(

@@ -2,6 +2,7 @@ import WarrenBasics
 import WarrenDiagnosis
 import WarrenManagementModel
 
+@testable import WarrenCluster
 @testable import WarrenMonitor
 
 /// The monitor of a console on a simulated cluster, with its network and its clock. Times are seconds of the history.

@@ -127,7 +127,7 @@ extension Difference {
     }
 
     fileprivate var role: ThemeRole {
-        switch verdict {
+        switch effect {
         case .added: .good
         case .changed: .warning
         case .blocked: .critical
@@ -146,9 +146,9 @@ extension DefinitionsComparison {
 private let differenceColumns: [Column<Difference>] = [
     .searched(\.item.title),
     .name("DEFINITION", 28, "+ is added, ~ is changed, ! cannot be imported, = is only here; then its kind and name") {
-        "\($0.verdict.label.sign) \($0.item.id.kind.noun) \($0.item.title)"
+        "\($0.effect.label.sign) \($0.item.id.kind.noun) \($0.item.title)"
     }.styled(\.role),
-    .text("IMPORT", 6, 2, "what an import does: add, change, cannot (blocked) or stays (kept)", \.verdict.label.word)
+    .text("IMPORT", 6, 2, "what an import does: add, change, cannot (blocked) or stays (kept)", \.effect.label.word)
         .field("import", "add, change, cannot or stays").styled(\.role),
     .field("kind", "queue, exchange, binding, user, policy …", text: \.item.id.kind.noun),
     .text("VHOST", 8, 1, "the vhost it is in", \.item.id.vhost).field("vhost"),

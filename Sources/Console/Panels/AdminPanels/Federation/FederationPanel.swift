@@ -55,7 +55,8 @@ extension Action {
     package static let restartLink = Action(
         name: "restart-link", defaultKeys: ["r"], label: "restart",
         description: "stop the federation link and start it again",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.forwarding, .restarting], footerRank: 2,
+        group: .change, isDangerous: true, operation: .restartLink, needsSelection: true,
+        needs: [.forwarding, .restarting], footerRank: 2,
         naming: .target,
         run: { state in state.act(on: state.list.target) { [.confirm(.restartLink($0.id))] } })
 }

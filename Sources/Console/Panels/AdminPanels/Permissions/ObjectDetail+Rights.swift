@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
@@ -128,7 +129,7 @@ extension ObjectDetail {
                     object.allowsAny ? .text : .dim, Link(opens: object.isQueue ? .queue(id) : .exchange(id))))
         }
         if objects.count > listedObjects.count {
-            lines.append(.row("and \((objects.count - listedObjects.count).grouped) more", .dim, nil))
+            lines.append(.row(Figures.andMore(objects.count - listedObjects.count, before: ""), .dim, nil))
         }
     }
 

@@ -6,7 +6,8 @@ import WarrenTerminal
 extension Action {
     package static let restartShovel = Action(
         name: "restart-shovel", defaultKeys: ["r"], label: "restart", description: "stop the shovel and start it again",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.forwarding, .restarting, .restartableShovel],
+        group: .change, isDangerous: true, operation: .restartShovel, needsSelection: true,
+        needs: [.forwarding, .restarting, .restartableShovel],
         footerRank: 2, naming: .target,
         run: { state in state.act(on: state.list.target) { [.confirm(.restartShovel($0.id))] } })
 }

@@ -23,7 +23,8 @@ extension Action {
     package static let closeConnection = Action(
         name: "close-connection", defaultKeys: ["x"], label: "close",
         description: "close the client's connection",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.closableConnection], footerRank: 2,
+        group: .change, isDangerous: true, operation: .closeConnection, needsSelection: true,
+        needs: [.closableConnection], footerRank: 2,
         naming: .target,
         run: { state in
             let clients = state.panelType.clients(state)

@@ -77,8 +77,9 @@ private struct SessionLines {
 
     /// One row of a session's table of links, padded to the column widths. The name gets the remaining room.
     private func tableRow(_ direction: String, _ address: String, _ figures: [String], _ name: String) -> String {
-        "\(direction.cell(9)) \(address.cell(addressWidth))" + figures.map { TextWidth.padLeft($0, 7) }.joined() + "  "
-            + TextWidth.cutMiddle(name, max(6, addressWidth - 17))
+        TextTable.line(
+            [direction, address] + figures + [TextWidth.cutMiddle(name, max(6, addressWidth - 17))],
+            widths: [9, addressWidth] + figures.map { max(6, $0.count) }, figures: 2..<figures.count + 2)
     }
 }
 

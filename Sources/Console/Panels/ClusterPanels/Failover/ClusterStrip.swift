@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenCluster
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenDrillModel
@@ -140,9 +141,7 @@ enum ClusterStrip {
         // `servingCount` is a text, which is "?" if the state of any node is unknown.
         let count = "\(cluster.servingCount) of \(cluster.nodes.count) serving"
         if cluster.lacksMajority { return ("\(count): no majority", .critical) }
-        // If some nodes are in an unknown or degraded state, a majority may be neither ruled out nor certain.
-        let hasMajority = cluster.nodes.count(where: \.isServing) * 2 > cluster.nodes.count
-        return hasMajority ? ("\(count): a majority", .dim) : (count, .warning)
+        return cluster.hasMajority ? ("\(count): a majority", .dim) : (count, .warning)
     }
 
     private static func drawEvidence(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {

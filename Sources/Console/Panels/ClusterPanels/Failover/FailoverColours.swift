@@ -1,3 +1,4 @@
+import WarrenCluster
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel

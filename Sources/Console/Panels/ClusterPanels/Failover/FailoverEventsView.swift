@@ -1,3 +1,4 @@
+import WarrenCluster
 import WarrenConsoleKit
 import WarrenMonitor
 import WarrenPanelKit

@@ -1,7 +1,8 @@
 import WarrenBasics
 import WarrenChanges
+package import WarrenCluster
 import WarrenConsoleKit
-package import WarrenDiagnosis
+internal import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 package import WarrenPanelKit

@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenCluster
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel

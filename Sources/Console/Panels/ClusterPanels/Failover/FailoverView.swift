@@ -1,4 +1,6 @@
 import Foundation
+import WarrenBasics
+import WarrenCluster
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
@@ -217,7 +219,7 @@ enum FailoverView {
         guard let (name, word, since) = firstFailure else { return nil }
         let otherCount = failureCount - 1
         let time = since.map { state.clock.time(log.wallClock(at: $0)) } ?? "the console started"
-        return "\(name) has been \(word) since before \(time)" + (otherCount > 0 ? ", and \(otherCount) more." : ".")
+        return "\(name) has been \(word) since before \(time)" + Figures.andMore(otherCount, before: ", ") + "."
     }
 
     /// The headline while no incident has been recorded.

@@ -9,7 +9,7 @@ extension Action {
     package static let faultMenu = Action(
         name: "fault", defaultKeys: ["f"], label: "fault",
         description: "inject a fault: crash, power loss, pause, isolate, cut, slow",
-        group: .change, isDangerous: true, needs: [.faults], footerRank: 1,
+        group: .change, isDangerous: true, operation: .injectFault, needs: [.faults], footerRank: 1,
         run: { state in
             guard let menu = FaultMenu(state.monitor, node: state.faultTarget) else {
                 return [.note("fault: no node is known yet")]
@@ -20,7 +20,7 @@ extension Action {
     package static let restartNode = Action(
         name: "restart", defaultKeys: ["r"], label: "restart",
         description: "repair a node: restart, resume or heal it",
-        group: .change, isDangerous: true, needs: [.faults], footerRank: 2, naming: .target,
+        group: .change, isDangerous: true, operation: .injectFault, needs: [.faults], footerRank: 2, naming: .target,
         run: { $0.repair() })
 }
 

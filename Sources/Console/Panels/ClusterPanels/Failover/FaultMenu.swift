@@ -1,5 +1,6 @@
+package import WarrenCluster
 package import WarrenConsoleKit
-package import WarrenDiagnosis
+internal import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit

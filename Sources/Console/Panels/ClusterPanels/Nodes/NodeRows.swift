@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenCluster
 package import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel

@@ -1,4 +1,5 @@
 import WarrenChanges
+import WarrenCluster
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel

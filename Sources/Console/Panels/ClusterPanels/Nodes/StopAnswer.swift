@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenChanges
+import WarrenCluster
 package import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenMonitor

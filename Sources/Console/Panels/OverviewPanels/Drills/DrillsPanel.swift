@@ -100,7 +100,7 @@ private let drillColumns: [Column<DrillReports.Entry>] = [
     .text("CLAIM", 60, 3, "what it tests", \.drill.claim).styled(.dim).id("claim"),
 ]
 
-extension DrillReport.Verdict {
+extension DrillReport.Conclusion {
     var role: ThemeRole {
         switch self {
         case .skipped: .dim

@@ -9,6 +9,8 @@ import WarrenQueuePanels
 ///
 /// Rows are ordered by the magnitude of their mean traffic, and then by name. Exact rates would shuffle them every
 /// second.
+///
+/// A new box is a type that conforms to ``BoxView``, a case of ``DashboardBox``, and a place in ``DashboardLayout``.
 struct Dashboard: Sendable {
     /// An exchange with the places to which it routes.
     struct Route: Sendable {

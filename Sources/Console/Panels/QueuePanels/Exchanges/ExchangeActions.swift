@@ -37,7 +37,7 @@ extension Action {
     package static let publish = Action(
         name: "publish", defaultKeys: ["P"], label: "publish",
         description: "publish a message",
-        group: .change, isDangerous: true, needsSelection: true,
+        group: .change, isDangerous: true, operation: .publish, needsSelection: true,
         needs: [.notInternal, QueueCheck.hasMajority.asPrecondition],
         footerRank: 6, naming: .target,
         run: { state in

@@ -15,7 +15,7 @@ extension Action {
     package static let browse = Action(
         name: "browse", defaultKeys: ["m"], label: "messages",
         description: "look at the messages; move, save or drop some of them",
-        group: .change, isDangerous: true, needsSelection: true,
+        group: .change, isDangerous: true, operation: .move, needsSelection: true,
         needs: [QueueCheck.notExclusive, .reachable].map(\.asPrecondition), footerRank: 7, naming: .target,
         substitute: { $0.knownQueue?.isStream == true ? .readStream : nil },
         run: { state in state.act(on: state.targetQueue) { state.askToBrowse($0) } })
@@ -59,7 +59,8 @@ extension Action {
     package static let moveMessages = Action(
         name: "move-messages", defaultKeys: ["M"], label: "send back/move",
         description: "send the chosen messages back, or move or copy them",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.wholeMessages, .noRunningMove], footerRank: 1,
+        group: .change, isDangerous: true, operation: .move, needsSelection: true,
+        needs: [.wholeMessages, .noRunningMove], footerRank: 1,
         run: { state in
             guard let choice = state.feed?.choice else { return [] }
             let notes = state.broker.actionLog?.restoreNotes
@@ -68,7 +69,7 @@ extension Action {
 
     package static let dropMessages = Action(
         name: "drop-messages", defaultKeys: [.control("d")], label: "drop", description: "delete the chosen messages",
-        group: .change, isDangerous: true, needsSelection: true,
+        group: .change, isDangerous: true, operation: .move, needsSelection: true,
         needs: [.heldMessages, .wholeMessages, .noRunningMove],
         footerRank: 2,
         run: { state in state.feed.map { [.confirm(.drop($0.choice))] } ?? [] })
@@ -84,7 +85,8 @@ extension Action {
     package static let editMessage = Action(
         name: "edit-message", defaultKeys: ["e"], label: "edit",
         description: "edit the body in $EDITOR, then publish the message",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.oneMessage, .wholeMessages, .noRunningMove],
+        group: .change, isDangerous: true, operation: .move, needsSelection: true,
+        needs: [.oneMessage, .wholeMessages, .noRunningMove],
         footerRank: 3,
         run: { state in
             guard let feed = state.feed, let entry = feed.targetEntries.first else { return [] }

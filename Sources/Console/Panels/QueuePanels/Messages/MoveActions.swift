@@ -12,7 +12,7 @@ extension Action {
     package static let move = Action(
         name: "move", defaultKeys: ["M"], label: "move",
         description: "move or copy messages: to a queue, an exchange, their origin",
-        group: .change, isDangerous: true, needsSelection: true,
+        group: .change, isDangerous: true, operation: .move, needsSelection: true,
         needs: [QueueCheck.notExclusive, .reachable, .noStream("messages cannot be removed from a stream")].map(
             \.asPrecondition)
             + [.noRunningMove],

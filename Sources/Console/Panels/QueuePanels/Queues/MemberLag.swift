@@ -31,8 +31,7 @@ struct MemberLag: Hashable, Sendable {
 
     /// Describes the lagging members, and what they mean for confirms in a queue of `members` members.
     static func sentence(_ lags: [MemberLag], members: Int) -> String {
-        let majority = members / 2 + 1
-        let tolerableFailures = members - lags.count - majority
+        let tolerableFailures = Quorum(of: members).spare(among: members - lags.count)
         let outlook =
             switch tolerableFailures {
             case ..<0: "Confirms wait until a majority has caught up."

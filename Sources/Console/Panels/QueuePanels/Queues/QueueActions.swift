@@ -27,7 +27,8 @@ extension Action {
     package static let purgeQueue = Action(
         name: "purge", defaultKeys: ["p"], label: "purge",
         description: "purge the queue's ready messages",
-        group: .change, isDangerous: true, needsSelection: true, needs: purgeChecks.map(\.asPrecondition),
+        group: .change, isDangerous: true, operation: .purgeQueue, needsSelection: true,
+        needs: purgeChecks.map(\.asPrecondition),
         footerRank: 3,
         naming: .target,
         run: { $0.askToChangeQueues(.purge, purgeChecks) })

@@ -172,7 +172,7 @@ enum QueueDetailView {
             let hasCursor = isActive && cursor.line == top + offset
             // If lines remain below the box, the last row says how many. That hides one more line, hence the + 1.
             if offset == area.rows - 1, hiddenCount > 0, !hasCursor {
-                canvas.put("… and \(hiddenCount + 1) more", .dim, column: area.column + 2, row: row.row)
+                canvas.put(Figures.andMore(hiddenCount + 1, before: "… "), .dim, column: area.column + 2, row: row.row)
                 continue
             }
             let isSelected = hasCursor && !state.isSnapshot

@@ -104,7 +104,7 @@ struct QueuePath: Sendable {
                 .row("\(indent)\(label) \(client)", .text, channel.name.map { ObjectDetail.Link(opens: .channel($0)) }))
         }
         if channels.count > Self.maxBranches {
-            lines.append(.row("\(indent)  and \((channels.count - Self.maxBranches).grouped) more", .dim, nil))
+            lines.append(.row(Figures.andMore(channels.count - Self.maxBranches, before: indent + "  "), .dim, nil))
         }
     }
 

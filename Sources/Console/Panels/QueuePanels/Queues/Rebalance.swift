@@ -7,7 +7,7 @@ extension Action {
     package static let rebalance = Action(
         name: "rebalance", defaultKeys: ["B"], label: "spread leaders",
         description: "spread the leaders of quorum queues evenly over the nodes",
-        group: .change, isDangerous: true, needs: [.leaderSpreading, .tag(.administrator)],
+        group: .change, isDangerous: true, operation: .moveLeaders, needs: [.leaderSpreading, .tag(.administrator)],
         run: { _ in [.confirm(.rebalance)] })
 }
 

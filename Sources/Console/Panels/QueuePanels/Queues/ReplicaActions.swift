@@ -1,4 +1,5 @@
 import WarrenChanges
+import WarrenCluster
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel
@@ -48,7 +49,7 @@ extension Action {
     package static let transferLeader = Action(
         name: "transfer-leader", defaultKeys: ["L"], label: "move leader",
         description: "move the queue's leader to another member",
-        group: .change, isDangerous: true, needsSelection: true,
+        group: .change, isDangerous: true, operation: .moveLeaders, needsSelection: true,
         needs: [
             .leaderMoves, .quorumQueue, .tag(.administrator), .severalMembers, QueueCheck.hasMajority.asPrecondition,
         ],
@@ -150,9 +151,7 @@ extension PanelContext {
             return member == queue.leader ? 2 : 1
         }
         func keepsMajority(without member: String) -> Bool {
-            let remainingCount = members.count - 1
-            let runningCount = runningMembers.count { $0 != member }
-            return runningCount * 2 > remainingCount
+            Quorum(of: members.count - 1).isMet(by: runningMembers.count { $0 != member })
         }
         return members.filter(keepsMajority(without:)).sorted { (rank($0), $0) < (rank($1), $1) }
     }

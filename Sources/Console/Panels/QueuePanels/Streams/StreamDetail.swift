@@ -114,8 +114,8 @@ extension ObjectDetail {
 
     /// Lays out one line of a table: a name, right-aligned figures and a note.
     private static func tableLine(_ name: String, _ figures: [String], _ note: String) -> String {
-        let cells = figures.map { TextWidth.padLeft($0, max(11, $0.count)) }
-        return ([TextWidth.padRight(name, 18)] + cells).joined(separator: " ") + "  " + note
+        TextTable.line(
+            [name] + figures + [note], widths: [18] + figures.map { max(11, $0.count) }, figures: 1..<figures.count + 1)
     }
 }
 

@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenCluster
 import WarrenClusterPanels
 import WarrenConsoleKit
 import WarrenDiagnosis

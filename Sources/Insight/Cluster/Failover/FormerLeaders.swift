@@ -1,16 +1,18 @@
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// Completes the list of nodes of a broker that lists only its leader, so that a failover does not look like a switch
 /// to another cluster.
 ///
 /// A leader that was replaced counts as down until a follower appears that it did not have itself. Followers have no
 /// names, so that is the only sign of its return.
-struct FormerLeaders: Sendable {
+package struct FormerLeaders: Sendable {
     /// For each node that has led, the followers that it has had.
     private var followersByLeader: [String: Set<NodeInfo.Follower>] = [:]
 
+    package init() {}
+
     /// Returns the listed leader, followed by the former ones.
-    mutating func adding(to nodes: [NodeInfo]) -> [NodeInfo] {
+    package mutating func adding(to nodes: [NodeInfo]) -> [NodeInfo] {
         guard nodes.count == 1, let followers = nodes[0].followers else { return nodes }
         let leader = nodes[0].name
         followersByLeader[leader, default: []].formUnion(followers)

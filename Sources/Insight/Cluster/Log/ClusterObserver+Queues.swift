@@ -144,10 +144,10 @@ extension ClusterObserver {
     private func isConclusive(_ members: [ReplicaStatus]) -> Bool {
         // An element is nil if the member's node is not in the cluster's list.
         let unreachableNodes = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
-        let awaitsVerdict = unreachableNodes.contains { $0?.isAway == false }
-        let reachesMajority = unreachableNodes.count * 2 < members.count
+        let awaitsAssessment = unreachableNodes.contains { $0?.isAway == false }
+        let reachesMajority = !Quorum(of: members.count).isBlocked(by: unreachableNodes.count)
         let areAllKnownToBeAway = unreachableNodes.allSatisfy { $0?.isAway == true }
-        guard members.contains(where: \.isUp), !awaitsVerdict else { return false }
+        guard members.contains(where: \.isUp), !awaitsAssessment else { return false }
         return reachesMajority || areAllKnownToBeAway
     }
 
@@ -208,9 +208,8 @@ extension ClusterObserver {
         let report = queue.report
         let nodes = report.members.compactMap { cluster[$0] }
         let awayNodes = nodes.filter { isAway($0, for: report) }.sorted { ($0.since ?? 0) < ($1.since ?? 0) }
-        let lacksMajority = awayNodes.count * 2 >= report.members.count
-        let areAllAway = awayNodes.count == report.members.count
-        let isDown = report.needsMajority ? lacksMajority : areAllAway
+        let isDown =
+            report.type.spareMembers(online: report.members.count - awayNodes.count, of: report.members.count) < 0
         if isDown, let cause = awayNodes.last {
             let seenAt = awayNodes.compactMap { lastSeen[$0.name]?.at }.min()
             return Judgement(status: .down, cause: cause, seenAt: seenAt)
@@ -233,7 +232,7 @@ extension ClusterObserver {
             return queue.smallSide.contains(node.name) || isMissed(node, by: cluster.nodes.filter(\.isServing))
         }
         let isConnected = !side.contains { isMissed($0, by: side) }
-        return side.count * 2 > report.members.count && isConnected ? side.map(\.name) : []
+        return Quorum(of: report.members.count).isMet(by: side.count) && isConnected ? side.map(\.name) : []
     }
 
     /// The status of a queue whose majority is on the small side of a partition. It goes on serving the clients there,
@@ -348,8 +347,8 @@ extension ClusterObserver {
     /// down.
     private func lossOfMajority(among members: [String]) -> String {
         let states = members.compactMap { cluster[$0]?.state }
-        let cutOffCount = states.count { $0 == .cutOff || $0 == .minority }
-        let areMostCutOff = cutOffCount * 2 > members.count
+        let cutOffCount = states.count(where: \.isApart)
+        let areMostCutOff = Quorum(of: members.count).isMet(by: cutOffCount)
         if areMostCutOff {
             return "\(cutOffCount) of its \(members.count) members are cut off"
         }

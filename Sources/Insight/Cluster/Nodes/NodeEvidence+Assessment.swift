@@ -9,7 +9,7 @@ import WarrenManagementModel
 /// missed it, oldest first.
 extension NodeEvidence {
     /// A state that the evidence shows.
-    struct Verdict {
+    struct Assessment {
         var state: NodeState
         /// The times of the first and of the latest evidence for the state.
         var since, seenAt: Milliseconds
@@ -77,14 +77,15 @@ extension NodeEvidence {
     ///   - lastSeenAt: The time of the latest evidence for its last known state.
     ///   - wasServing: Whether that state was running or draining.
     ///   - cluster: All nodes as they were last judged.
-    func verdict(on old: ClusterNode, lastSeenAt: Milliseconds, wasServing: Bool, in cluster: Cluster) -> Verdict? {
+    func assessment(on old: ClusterNode, lastSeenAt: Milliseconds, wasServing: Bool, in cluster: Cluster) -> Assessment?
+    {
         let misses = sureMisses(of: old, in: cluster)
-        if let verdict = strayVerdict(old, misses) { return verdict }
-        if let verdict = unresponsiveVerdict(old, misses) { return verdict }
-        if let verdict = splitBrainVerdict(old) { return verdict }
-        if let verdict = missedVerdict(old, misses, lastSeenAt: lastSeenAt) { return verdict }
-        if let verdict = minorityVerdict(old, in: cluster) { return verdict }
-        return misses.isEmpty ? servingVerdict(old, lastSeenAt: lastSeenAt, wasServing: wasServing) : nil
+        if let assessment = strayAssessment(old, misses) { return assessment }
+        if let assessment = unresponsiveAssessment(old, misses) { return assessment }
+        if let assessment = splitBrainAssessment(old) { return assessment }
+        if let assessment = missedAssessment(old, misses, lastSeenAt: lastSeenAt) { return assessment }
+        if let assessment = minorityAssessment(old, in: cluster) { return assessment }
+        return misses.isEmpty ? servingAssessment(old, lastSeenAt: lastSeenAt, wasServing: wasServing) : nil
     }
 
     // MARK: Reading the reports
@@ -207,22 +208,22 @@ extension NodeEvidence {
 
     // MARK: States, in order of precedence
 
-    /// The verdict for a node that has left its cluster and lists only itself. Nil if its peers have reported it as
+    /// The assessment for a node that has left its cluster and lists only itself. Nil if its peers have reported it as
     /// unreachable since then, or if it has stopped answering heartbeats.
-    private func strayVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
+    private func strayAssessment(_ old: ClusterNode, _ misses: [Report]) -> Assessment? {
         let hasPeers = names.count > 1
         guard hasPeers, let times = listedAloneTimes[old.name] else { return nil }
         let wasMissedSince = (misses.last?.requestedAt ?? 0) > times.upperBound
         let failsHeartbeats = heartbeatRuns[old.name]?.isFailureConfirmed == true
         guard !wasMissedSince, !failsHeartbeats else { return nil }
-        return Verdict(
+        return Assessment(
             state: .stray, since: times.lowerBound, seenAt: times.upperBound, notBefore: dataProvenAt[old.name],
             evidence: "lists only itself, as after a start with an empty data directory")
     }
 
-    /// The verdict for a node that fails the console's heartbeats, and that no peer has reached since. Nil if the
+    /// The assessment for a node that fails the console's heartbeats, and that no peer has reached since. Nil if the
     /// heartbeats succeed, or if the failure is not certain yet.
-    private func unresponsiveVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
+    private func unresponsiveAssessment(_ old: ClusterNode, _ misses: [Report]) -> Assessment? {
         guard let run = heartbeatRuns[old.name], run.fails else { return nil }
         // A heartbeat that was sent while no node answered may have been lost in the console's own network.
         if run.answer == .silent, run.askedAt < inContactSince { return nil }
@@ -245,11 +246,11 @@ extension NodeEvidence {
         let decisiveMiss = isProvenByHeartbeats ? nil : miss
         let since = max(run.since, decisiveMiss?.requestedAt ?? 0)
         let lastHealthyAt = [run.answeredAt, foundAt[old.name]].compactMap { $0 }.max()
-        let silentVerdict = Verdict(
+        let silentAssessment = Assessment(
             state: .silent, since: since, seenAt: run.askedAt, notBefore: lastHealthyAt,
             evidence: isMissed ? "is unreachable from this console and from its peers" : "does not answer this console")
-        guard run.answer == .refused || isKnownNotToRun(old) else { return silentVerdict }
-        return notRunningVerdict(old, misses, refining: silentVerdict, run: run, isMissed: isMissed)
+        guard run.answer == .refused || isKnownNotToRun(old) else { return silentAssessment }
+        return notRunningAssessment(old, misses, refining: silentAssessment, run: run, isMissed: isMissed)
     }
 
     /// Whether a node was judged to be down or stopped on more than the report of a single observer.
@@ -257,31 +258,32 @@ extension NodeEvidence {
         [.down, .stopped].contains(node.state) && node.seenFrom == nil
     }
 
-    /// The verdict for an unresponsive node that refuses connections, or that is already known not to run: `down`,
+    /// The assessment for an unresponsive node that refuses connections, or that is already known not to run: `down`,
     /// `stopped`, or `unknown` if nothing confirms the refusals. Nil while waiting for a peer's report.
     ///
     /// - Parameters:
-    ///   - silentVerdict: Supplies the times of the failure.
+    ///   - silentAssessment: Supplies the times of the failure.
     ///   - isMissed: Whether a peer has also reported the node as unreachable.
-    private func notRunningVerdict(
-        _ old: ClusterNode, _ misses: [Report], refining silentVerdict: Verdict, run: HeartbeatRun, isMissed: Bool
-    ) -> Verdict? {
-        var verdict = silentVerdict
+    private func notRunningAssessment(
+        _ old: ClusterNode, _ misses: [Report], refining silentAssessment: Assessment, run: HeartbeatRun, isMissed: Bool
+    ) -> Assessment? {
+        var assessment = silentAssessment
         // A refused connection alone does not prove that the node is down, because a drained node refuses them too. It
         // does if the node is not listed as drained, and a request has since failed because a member's node was gone.
         let isGoneUndrained = memberGoneAt > run.since && drained[old.name] == nil
         guard isMissed || isKnownNotToRun(old) || isGoneUndrained else {
-            verdict.state = .unknown
-            verdict.since = run.askedAt
-            verdict.evidence = "refuses connections; no peer has reported whether it is down or in maintenance"
+            assessment.state = .unknown
+            assessment.since = run.askedAt
+            assessment.evidence = "refuses connections; no peer has reported whether it is down or in maintenance"
             // While reports are stalled, a peer's report takes longer to arrive.
             let wait = reports.contains(where: \.wasStalled) ? Self.refusalWait.whileStalled : Self.refusalWait.usual
-            return run.askedAt - run.since > wait ? verdict : nil
+            return run.askedAt - run.since > wait ? assessment : nil
         }
         guard let state = stoppedOrDown(old, misses) else { return nil }
-        verdict.state = state
-        verdict.evidence = isMissed ? "refuses connections, and is unreachable from its peers" : "refuses connections"
-        return verdict
+        assessment.state = state
+        assessment.evidence =
+            isMissed ? "refuses connections, and is unreachable from its peers" : "refuses connections"
+        return assessment
     }
 
     /// The first report that shows a node as gone while its heartbeats fail. Even a peer without a majority can confirm
@@ -317,43 +319,47 @@ extension NodeEvidence {
         return awaitsMemberReport ? nil : .down
     }
 
-    /// The verdict for a node that is still separated from at least half of the cluster after a partition has ended
+    /// The assessment for a node that is still separated from at least half of the cluster after a partition has ended
     /// (split brain).
-    private func splitBrainVerdict(_ old: ClusterNode) -> Verdict? {
-        guard let separatedPeers = partitions[old.name], separatedPeers.count * 2 >= names.count, let listedAt else {
+    private func splitBrainAssessment(_ old: ClusterNode) -> Assessment? {
+        guard let separatedPeers = partitions[old.name], Quorum(of: names.count).isBlocked(by: separatedPeers.count),
+            let listedAt
+        else {
             return nil
         }
-        return Verdict(
+        return Assessment(
             state: .cutOff, since: listedAt, seenAt: listedAt,
             evidence: "has not rejoined \(separatedPeers.listed) since a partition")
     }
 
-    /// The verdict for a node that a majority cannot reach; nil if there are no misses, or while they are inconclusive.
+    /// The assessment for a node that a majority cannot reach; nil if there are no misses, or while they are inconclusive.
     /// The node is cut off if its own reports or its heartbeats show that it still runs. If the console cannot poll it,
     /// it is silent, down or stopped. `lastSeenAt` is the time of the latest evidence for its last known state.
-    private func missedVerdict(_ old: ClusterNode, _ misses: [Report], lastSeenAt: Milliseconds) -> Verdict? {
+    private func missedAssessment(_ old: ClusterNode, _ misses: [Report], lastSeenAt: Milliseconds) -> Assessment? {
         let name = old.name
         guard let firstMiss = misses.first, let lastMiss = misses.last else { return nil }
         // A response that was stalled by another node may describe any moment until it arrived, so date it by its end.
         let wasStalledByAnother = firstMiss.wasStalled && wasAnotherMissed(than: name, before: firstMiss)
-        var verdict = Verdict(
+        var assessment = Assessment(
             state: .cutOff, since: wasStalledByAnother ? firstMiss.receivedAt : firstMiss.requestedAt,
             seenAt: lastMiss.requestedAt, notBefore: foundAt[name],
             evidence: "answers this console, but not its peers")
 
         if let ownReport = reportShowingCutOff(old, firstMiss: firstMiss, lastMiss: lastMiss, lastSeenAt: lastSeenAt) {
             // Without answered heartbeats, the node is known to have run only until its own report.
-            if !hasAnswered(name, during: misses) { verdict.seenAt = min(lastMiss.requestedAt, ownReport.requestedAt) }
+            if !hasAnswered(name, during: misses) {
+                assessment.seenAt = min(lastMiss.requestedAt, ownReport.requestedAt)
+            }
             let wasNotRunning = old.state == .down || old.state == .stopped
             let mayBeStarting = wasNotRunning && ownReport.requestedAt - lastSeenAt < Self.minCutOffDelay
-            return mayBeStarting ? nil : verdict
+            return mayBeStarting ? nil : assessment
         }
 
         // If several peers miss a node that the console does not poll, they are treated as one unknown observer.
         let isPolled = heartbeatRuns[name] != nil
-        verdict.seenFrom = soleObserver(of: misses) ?? (isPolled ? nil : Self.unknownObserver)
+        assessment.seenFrom = soleObserver(of: misses) ?? (isPolled ? nil : Self.unknownObserver)
         let observer: String =
-            if let peer = verdict.seenFrom {
+            if let peer = assessment.seenFrom {
                 peer == Self.unknownObserver ? "the nodes that were asked" : peer
             } else {
                 "the other nodes"
@@ -361,12 +367,12 @@ extension NodeEvidence {
         // If the console polls the node directly, the heartbeats show whether it is running.
         if let run = heartbeatRuns[name] {
             if run.answer == .outOfService, [.down, .stopped, .starting].contains(old.state) {
-                return Verdict(state: .starting, since: run.since, seenAt: run.askedAt, evidence: Self.outOfService)
+                return Assessment(state: .starting, since: run.since, seenAt: run.askedAt, evidence: Self.outOfService)
             }
             // A node that has just returned answers before it has joined the others.
             let isJoining = old.isAway && old.state != .cutOff && lastMiss.requestedAt - run.since < Self.reconnectTime
-            verdict.evidence = "answers this console, but not \(observer)"
-            return hasAnswered(name, during: misses) && !isJoining ? verdict : nil
+            assessment.evidence = "answers this console, but not \(observer)"
+            return hasAnswered(name, during: misses) && !isJoining ? assessment : nil
         }
 
         // Only the peers' reports are left to tell a silent node from one that is down. A stalled list does not say
@@ -375,12 +381,12 @@ extension NodeEvidence {
         let isSilent = lastMiss.reaches[name] == .silent || mayHaveStalledList || old.state == .silent
         let decidedState: NodeState? = isSilent ? .silent : stoppedOrDown(old, misses)
         guard let state = decidedState else { return nil }
-        verdict.state = state
-        verdict.evidence =
+        assessment.state = state
+        assessment.evidence =
             state == .stopped
             ? "is listed as not running"
             : "does not answer \(observer); add its address to check whether it is running"
-        return verdict
+        return assessment
     }
 
     /// The latest report that shows a node without a majority, if it proves that the node was running while its peers
@@ -410,23 +416,23 @@ extension NodeEvidence {
         }
     }
 
-    /// The verdict for a node that cannot reach a majority, or that is missed only by nodes without a majority. It is
+    /// The assessment for a node that cannot reach a majority, or that is missed only by nodes without a majority. It is
     /// `cutOff` if a peer that it cannot reach is known to run, and `minority` if that is not known. Nil if neither
     /// applies, or while the reports are inconclusive.
-    private func minorityVerdict(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
+    private func minorityAssessment(_ old: ClusterNode, in cluster: Cluster) -> Assessment? {
         let sightings = minorityReports(of: old.name)
         // Behind a load balancer, a report may have come from any node that it finds.
         let ownReports = sightings.filter { $0.isViaBalancer ? showsOneSide($0) : $0.observer == old.name }
-        if ownReports.isEmpty, !sightings.isEmpty { return besideMinorityVerdict(old, foundIn: sightings) }
+        if ownReports.isEmpty, !sightings.isEmpty { return besideMinorityAssessment(old, foundIn: sightings) }
         guard let first = ownReports.first, let last = ownReports.last else {
-            return stillAwayVerdict(old)
+            return stillAwayAssessment(old)
         }
         // A single report is enough only if it waited for a silent peer.
         let hasEnoughReports = ownReports.count > 1 || last.wasStalled
         let failsHeartbeats = heartbeatRuns[old.name]?.fails == true
         guard hasEnoughReports, !failsHeartbeats else { return nil }
         let missedPeers = cluster.nodes.filter { last.misses($0.name) }
-        var verdict = Verdict(
+        var assessment = Assessment(
             state: .cutOff, since: first.requestedAt, seenAt: last.requestedAt, notBefore: foundAt[old.name])
         // If a peer that this node cannot reach is known to be running, the network between them is cut.
         let livePeers = missedPeers.filter { peer in
@@ -437,36 +443,36 @@ extension NodeEvidence {
             return old.state == .cutOff && wasFoundByMajority
         }
         if !livePeers.isEmpty {
-            verdict.evidence = "answers this console, but cannot reach \(livePeers.map(\.name).listed)"
-            return verdict
+            assessment.evidence = "answers this console, but cannot reach \(livePeers.map(\.name).listed)"
+            return assessment
         }
         // A node list that still misses the peers keeps the node in its minority. In a split brain, the node lists them
         // as not running even though their queue members respond to it.
         if old.state == .minority, last.isList {
-            verdict.state = old.state
-            verdict.evidence = old.evidence
-            return verdict
+            assessment.state = old.state
+            assessment.evidence = old.evidence
+            return assessment
         }
         // If nothing shows whether an unreachable peer is running, all that is known is that this node has no majority.
         let hasUncheckedPeer = missedPeers.contains {
             heartbeatRuns[$0.name] == nil && (foundAt[$0.name] ?? 0) <= last.requestedAt
         }
         guard hasUncheckedPeer else { return nil }
-        verdict.state = .minority
-        verdict.evidence = "cannot reach \(missedPeers.map(\.name).listed), which may or may not be running"
-        return verdict
+        assessment.state = .minority
+        assessment.evidence = "cannot reach \(missedPeers.map(\.name).listed), which may or may not be running"
+        return assessment
     }
 
     /// Confirms the state of an unavailable node that the console cannot poll directly, if the reports still show it as
     /// unreachable and none has reached it since that state began.
-    private func stillAwayVerdict(_ old: ClusterNode) -> Verdict? {
+    private func stillAwayAssessment(_ old: ClusterNode) -> Assessment? {
         let isPolled = heartbeatRuns[old.name] != nil
         guard [.down, .stopped, .silent].contains(old.state), !isPolled,
             let last = reports.last(where: { $0.misses(old.name) })
         else { return nil }
         let wasReachedSince = reports.contains { $0.finds(old.name) && $0.requestedAt > (old.since ?? 0) }
         guard !wasReachedSince else { return nil }
-        return Verdict(
+        return Assessment(
             state: old.state, since: last.requestedAt, seenAt: last.requestedAt, evidence: old.evidence,
             seenFrom: last.observer)
     }
@@ -482,37 +488,37 @@ extension NodeEvidence {
         }
     }
 
-    /// The verdict for a node that is reached only by a peer without a majority. Its state is unknown, because it may
+    /// The assessment for a node that is reached only by a peer without a majority. Its state is unknown, because it may
     /// still reach the nodes that the peer cannot. Nil if the peer is not known, or if this node is polled too, because
     /// then its own answer will decide.
-    private func besideMinorityVerdict(_ old: ClusterNode, foundIn sightings: [Report]) -> Verdict? {
+    private func besideMinorityAssessment(_ old: ClusterNode, foundIn sightings: [Report]) -> Assessment? {
         guard let first = sightings.first, let last = sightings.last else { return nil }
         // A single report is enough only if it waited for a silent peer.
         let hasEnoughReports = sightings.count > 1 || last.wasStalled
         let reportsForItself = reports.contains { $0.observer == old.name }
         guard hasEnoughReports, !last.isViaBalancer, !reportsForItself else { return nil }
-        return Verdict(
+        return Assessment(
             state: .unknown, since: first.requestedAt, seenAt: last.requestedAt,
             evidence: "answers \(last.observer), which has no majority; add its address to check what it reaches")
     }
 
-    /// The verdict for a node that responds to the console, or that a peer reaches: `draining`, `starting`, `degraded`
+    /// The assessment for a node that responds to the console, or that a peer reaches: `draining`, `starting`, `degraded`
     /// or `running`. Nil if there is no sign of life, or if a change of state is not certain yet.
-    private func servingVerdict(_ old: ClusterNode, lastSeenAt: Milliseconds, wasServing: Bool) -> Verdict? {
+    private func servingAssessment(_ old: ClusterNode, lastSeenAt: Milliseconds, wasServing: Bool) -> Assessment? {
         let name = old.name
         let run = heartbeatRuns[name].flatMap { $0.fails ? nil : $0 }
         let lastSighting = reports.last { $0.finds(name) }
         guard let lastSignAt = [run?.askedAt, lastSighting?.requestedAt].compactMap({ $0 }).max() else { return nil }
         let since = max(run?.since ?? 0, lastSighting?.receivedAt ?? 0)
         if let drainedSince = drained[name], let listedAt {
-            return Verdict(
+            return Assessment(
                 state: .draining, since: drainedSince, seenAt: listedAt, notBefore: dataProvenAt[name],
                 evidence: "is listed as drained")
         }
         // Both a starting and a drained node give this answer. Only one that was unavailable is taken to be starting.
         if run?.answer == .outOfService {
             return old.isAway
-                ? Verdict(state: .starting, since: since, seenAt: lastSignAt, evidence: Self.outOfService)
+                ? Assessment(state: .starting, since: since, seenAt: lastSignAt, evidence: Self.outOfService)
                 : nil
         }
         // The node is reachable, but its queue members were stopped. It is degraded once that has lasted long enough.
@@ -522,13 +528,13 @@ extension NodeEvidence {
             let wait = old.state == .running ? Self.degradedAfter.ifRunning : Self.degradedAfter.otherwise
             let stoppedFor = times.upperBound - times.lowerBound
             guard stoppedFor > wait else { return nil }
-            return Verdict(
+            return Assessment(
                 state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: dataProvenAt[name],
                 evidence: "is connected, but its quorum queue members are not running")
         }
         guard wasServing || hasReturned(old, lastSighting: lastSighting, awayAt: lastSeenAt) else { return nil }
         let failsHeartbeats = heartbeatRuns[name]?.isFailureConfirmed == true
-        return Verdict(
+        return Assessment(
             state: .running, since: since, seenAt: lastSignAt,
             evidence: failsHeartbeats ? "answers the other nodes, but not this console" : "")
     }
@@ -552,7 +558,7 @@ extension NodeEvidence {
         // The node stays in a minority until more than half of the nodes are up. Peers whose members are still
         // starting do not count.
         let upCount = lastSighting.reaches.values.count { $0 == .up }
-        return old.state != .minority || upCount * 2 > lastSighting.reaches.count
+        return old.state != .minority || Quorum(of: lastSighting.reaches.count).isMet(by: upCount)
     }
 
     /// The last time at which a node was reached by a majority or answered a heartbeat; `-infinity` if never.
@@ -560,7 +566,7 @@ extension NodeEvidence {
         max(foundAt[name] ?? -.infinity, heartbeatRuns[name]?.answeredAt ?? -.infinity)
     }
 
-    /// Whether a majority has missed a node after a time, even if not often enough for a verdict.
+    /// Whether a majority has missed a node after a time, even if not often enough for an assessment.
     func isMissed(_ name: String, after time: Milliseconds) -> Bool {
         reports.contains { $0.requestedAt > time && $0.isOfMajority && $0.misses(name) }
     }

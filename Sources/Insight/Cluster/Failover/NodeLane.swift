@@ -1,4 +1,3 @@
-import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// The state of one node over time: whether it was up, and whether it led the queue that the timeline shows.

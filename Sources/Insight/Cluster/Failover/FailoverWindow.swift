@@ -1,4 +1,3 @@
-import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// The time range that a timeline shows, divided into cells.

@@ -1,4 +1,3 @@
-package import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// The timeline of an incident for the screen: the state of each node, the confirms and the outage of each watched

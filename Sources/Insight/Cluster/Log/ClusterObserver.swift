@@ -174,7 +174,9 @@ package struct ClusterObserver: Sendable {
         let since = max(observedUntil, log.events.last?.at ?? 0)
         for node in cluster.nodes {
             if node.isServing { servedUntil[node.name] = lastSeen[node.name]?.at }
-            apply(unknownVerdict(since: since, "is not observed: no node answers"), to: node, skipsEventIfRunning: true)
+            apply(
+                unknownAssessment(since: since, "is not observed: no node answers"), to: node, skipsEventIfRunning: true
+            )
         }
         updateQueues()
         // An event without a node applies to all nodes. It replaces the events that were skipped above.
@@ -199,8 +201,8 @@ package struct ClusterObserver: Sendable {
         log.cluster.hasAllNodes = hasAllNodes
     }
 
-    private func unknownVerdict(since: Milliseconds, _ evidence: String) -> NodeEvidence.Verdict {
-        NodeEvidence.Verdict(state: .unknown, since: since, seenAt: since, evidence: evidence)
+    private func unknownAssessment(since: Milliseconds, _ evidence: String) -> NodeEvidence.Assessment {
+        NodeEvidence.Assessment(state: .unknown, since: since, seenAt: since, evidence: evidence)
     }
 
     // MARK: Nodes
@@ -291,44 +293,50 @@ package struct ClusterObserver: Sendable {
     private mutating func judge(_ node: ClusterNode, at now: Milliseconds) {
         let lastSeenAt = lastSeen[node.name]?.at ?? -.infinity
         let wasServing = lastSeen[node.name]?.state.isServing ?? true
-        var verdict = evidence.verdict(on: node, lastSeenAt: lastSeenAt, wasServing: wasServing, in: cluster)
-        verdict = allowForJoining(verdict, on: node, at: now)
-        if let proposal = verdict, isOutdated(proposal, on: node, lastSeenAt: lastSeenAt) { verdict = nil }
-        let hasNoNewEvidence = (verdict?.seenAt ?? -.infinity) <= lastSeenAt
-        let keepsState = verdict == nil || verdict?.state == node.state
+        var assessment = evidence.assessment(on: node, lastSeenAt: lastSeenAt, wasServing: wasServing, in: cluster)
+        assessment = allowForJoining(assessment, on: node, at: now)
+        if let proposal = assessment, isOutdated(proposal, on: node, lastSeenAt: lastSeenAt) { assessment = nil }
+        let hasNoNewEvidence = (assessment?.seenAt ?? -.infinity) <= lastSeenAt
+        let keepsState = assessment == nil || assessment?.state == node.state
         if hasNoNewEvidence, keepsState, let doubt = reasonToDoubt(node, at: now) {
-            verdict = unknownVerdict(since: now, doubt)
+            assessment = unknownAssessment(since: now, doubt)
         }
-        if let verdict { apply(verdict, to: node) }
+        if let assessment { apply(assessment, to: node) }
     }
 
-    /// Returns `verdict`, except that a node that has just joined the cluster counts as starting rather than down. This
+    /// Returns `assessment`, except that a node that has just joined the cluster counts as starting rather than down. This
     /// ends once the node serves, or after ``maxJoinTime``.
-    private mutating func allowForJoining(_ verdict: NodeEvidence.Verdict?, on node: ClusterNode, at now: Milliseconds)
-        -> NodeEvidence.Verdict?
+    private mutating func allowForJoining(
+        _ assessment: NodeEvidence.Assessment?, on node: ClusterNode, at now: Milliseconds
+    )
+        -> NodeEvidence.Assessment?
     {
-        guard let joinedAt = joining[node.name] else { return verdict }
-        let isServing = verdict?.state.isServing ?? false
+        guard let joinedAt = joining[node.name] else { return assessment }
+        let isServing = assessment?.state.isServing ?? false
         if isServing || now - joinedAt > Self.maxJoinTime { joining[node.name] = nil }
-        guard let proposal = verdict, proposal.state == .down || proposal.state == .starting else { return verdict }
-        return NodeEvidence.Verdict(
+        guard let proposal = assessment, proposal.state == .down || proposal.state == .starting else {
+            return assessment
+        }
+        return NodeEvidence.Assessment(
             state: .starting, since: joinedAt, seenAt: max(joinedAt, proposal.seenAt), notBefore: joinedAt,
             evidence: "is joining the cluster")
     }
 
     /// Whether a proposed change of a node's state should be ignored, because its evidence is older than what is
     /// already known. `lastSeenAt` is the time of the latest evidence for the node's last known state.
-    private func isOutdated(_ verdict: NodeEvidence.Verdict, on node: ClusterNode, lastSeenAt: Milliseconds) -> Bool {
+    private func isOutdated(_ assessment: NodeEvidence.Assessment, on node: ClusterNode, lastSeenAt: Milliseconds)
+        -> Bool
+    {
         // Keeping the state is not a change, and a change to `unknown` makes no claim that could be out of date.
-        guard verdict.state != node.state, verdict.state != .unknown else { return false }
+        guard assessment.state != node.state, assessment.state != .unknown else { return false }
         // Evidence from before the current state began cannot end it, unless that state is merely `unknown`.
         let stateBeganAt = node.since ?? 0
-        if node.state != .unknown, verdict.seenAt < stateBeganAt { return true }
+        if node.state != .unknown, assessment.seenAt < stateBeganAt { return true }
         // Accept older evidence against a running node. The report of its failure is dated by its request, and may take
         // so long to arrive that the node's last sign of life has a later date.
         if node.state == .running { return false }
         // Any other state is changed only by evidence that is newer than the latest evidence for it.
-        return verdict.seenAt <= lastSeenAt
+        return assessment.seenAt <= lastSeenAt
     }
 
     /// Why the last known state of a node without new evidence can no longer be trusted; nil while it can.
@@ -357,24 +365,25 @@ package struct ClusterObserver: Sendable {
         return timeWithoutEvidence > lifetime ? "is missing from recent responses" : nil
     }
 
-    /// Applies a verdict to a node, and logs an event if its state changes.
+    /// Applies an assessment to a node, and logs an event if its state changes.
     ///
     /// - Parameter skipsEventIfRunning: Whether to log nothing for a node that was running, because the caller logs one
     ///   event for all nodes.
-    private mutating func apply(_ verdict: NodeEvidence.Verdict, to old: ClusterNode, skipsEventIfRunning: Bool = false)
-    {
+    private mutating func apply(
+        _ assessment: NodeEvidence.Assessment, to old: ClusterNode, skipsEventIfRunning: Bool = false
+    ) {
         guard let index = cluster.nodes.firstIndex(where: { $0.name == old.name }) else { return }
         let lastSighting = lastSeen[old.name]
-        let state = verdict.state
+        let state = assessment.state
         var node = old
         // A node that stays unknown keeps the original explanation of why it became unknown.
         let staysUnknown = state == .unknown && old.state == .unknown
         if !staysUnknown {
-            node.evidence = verdict.evidence
-            node.seenFrom = verdict.seenFrom
+            node.evidence = assessment.evidence
+            node.seenFrom = assessment.seenFrom
         }
         if state != old.state {
-            enterState(of: verdict, node: &node)
+            enterState(of: assessment, node: &node)
             let isFirstSeenRunning = lastSighting == nil && state == .running
             if isFirstSeenRunning {
                 // This is no change, so there is nothing to date or to log.
@@ -388,24 +397,24 @@ package struct ClusterObserver: Sendable {
         log.cluster.nodes[index] = node
         // `lastSeen` keeps the last state that was actually known.
         guard state != .unknown else { return }
-        recordSighting(of: old, in: verdict)
+        recordSighting(of: old, in: assessment)
         if state != .running { catchingUp.insert(old.name) }
     }
 
     /// Gives a node its new state, and the two times between which the change happened.
-    private mutating func enterState(of verdict: NodeEvidence.Verdict, node: inout ClusterNode) {
+    private mutating func enterState(of assessment: NodeEvidence.Assessment, node: inout ClusterNode) {
         let lastSighting = lastSeen[node.name]
-        let state = verdict.state
+        let state = assessment.state
         let wasRunning = (lastSighting?.state ?? .running) == .running
         let stopsRunning = wasRunning && state != .running && state != .unknown
-        let lastHealthyAt = verdict.notBefore.flatMap { $0.isFinite ? $0 : nil }
+        let lastHealthyAt = assessment.notBefore.flatMap { $0.isFinite ? $0 : nil }
         // The change happened after `notBefore`, when the old state was last seen, and no later than `since`. For
         // a node that stops running, `notBefore` is when it was last seen to be healthy.
         var notBefore = stopsRunning ? lastHealthyAt : lastSighting?.at
         // The new state is normally dated by its first evidence. If that is no later than `notBefore`, use its latest
         // evidence instead.
-        let beginsAfterOldState = verdict.since > (notBefore ?? -.infinity)
-        var since = beginsAfterOldState ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
+        let beginsAfterOldState = assessment.since > (notBefore ?? -.infinity)
+        var since = beginsAfterOldState ? assessment.since : max(assessment.seenAt, notBefore ?? 0)
         // The new state cannot begin in the future, before the old state, or before contact was last lost.
         since = min(log.now, max(since, node.since ?? 0, observationLostAt))
         if stopsRunning { lastRunningAt[node.name] = notBefore }
@@ -417,12 +426,12 @@ package struct ClusterObserver: Sendable {
     }
 
     /// Updates ``lastSeen``. Its times advance only with new evidence, so that an unconfirmed state can expire.
-    private mutating func recordSighting(of old: ClusterNode, in verdict: NodeEvidence.Verdict) {
+    private mutating func recordSighting(of old: ClusterNode, in assessment: NodeEvidence.Assessment) {
         let lastSighting = lastSeen[old.name]
-        let state = verdict.state
-        let hasNewEvidence = verdict.seenAt > (lastSighting?.at ?? -.infinity) || state != old.state
+        let state = assessment.state
+        let hasNewEvidence = assessment.seenAt > (lastSighting?.at ?? -.infinity) || state != old.state
         if hasNewEvidence {
-            lastSeen[old.name] = (state: state, at: verdict.seenAt, evaluatedAt: log.now)
+            lastSeen[old.name] = (state: state, at: assessment.seenAt, evaluatedAt: log.now)
         } else {
             lastSeen[old.name] = (
                 state: state, at: lastSighting?.at ?? 0, evaluatedAt: lastSighting?.evaluatedAt ?? log.now

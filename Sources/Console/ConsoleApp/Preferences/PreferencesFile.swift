@@ -1,4 +1,5 @@
 package import Foundation
+package import WarrenChanges
 package import WarrenConfig
 import WarrenManagementModel
 

@@ -1,4 +1,3 @@
-package import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// A time after a failure in which a queue held messages, and its consumers neither got nor finished any.

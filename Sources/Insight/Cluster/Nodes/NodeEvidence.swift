@@ -1,6 +1,6 @@
 import WarrenManagementModel
 
-/// What the nodes have recently reported about themselves and each other. ``verdict(on:lastSeenAt:wasServing:in:)``
+/// What the nodes have recently reported about themselves and each other. ``assessment(on:lastSeenAt:wasServing:in:)``
 /// draws the conclusions. Times are on the monitor's clock.
 ///
 /// A report "finds" a node if it shows the node as reachable, and "misses" it if it shows the node as unreachable.
@@ -311,8 +311,8 @@ struct NodeEvidence: Sendable {
         let clusterSize = isList ? reaches.count : names.union(reaches.keys).count
         let missedNodes = reaches.filter(\.value.isMiss).keys
         let reachedNodes = reaches.filter { !$0.value.isMiss }.keys
-        if reachedNodes.count * 2 > clusterSize { return .majority }
-        if missedNodes.count * 2 > clusterSize { return .minority }
+        if Quorum(of: clusterSize).isMet(by: reachedNodes.count) { return .majority }
+        if Quorum(of: clusterSize).isMet(by: missedNodes.count) { return .minority }
         let coversAllNodes = reaches.count == clusterSize
         guard coversAllNodes else { return .undecided }
         // Exactly half of the nodes are unreachable. Trust the observer only while those nodes give no sign of life.

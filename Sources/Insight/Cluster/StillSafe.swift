@@ -23,7 +23,7 @@ package struct StillSafe: Sendable {
     /// Whether the location of every queue on the broker is known.
     private var hasAllQueues: Bool
 
-    package var hasMajority: Bool { up * 2 > total }
+    package var hasMajority: Bool { cluster.hasMajority }
     /// Whether the cluster is known to be safe: the nodes are known, form a majority and reach each other, and no queue
     /// has lost its majority.
     package var isSafe: Bool { total > 1 && hasMajority && !hasUnknownNodes && doubt == nil && inMinority.isEmpty }
@@ -87,14 +87,14 @@ package struct StillSafe: Sendable {
         guard let homeNode = members.first else { return }
         if isInMinority { inMinority.append(name) }
         if type == .stream, members.count > 1 { streams.append(name) }
-        let requiredMembers = type.needsMajority ? members.count / 2 + 1 : 1
+        let spareMembers = type.spareMembers(online: online.count, of: members.count)
         if members.count == 1, cluster[homeNode]?.state == .cutOff {
             cutOff.append(name)
-        } else if online.count < requiredMembers {
+        } else if spareMembers < 0 {
             stopped.append(name)
         } else if type == .classic, members.count == 1 {
             unreplicated.append((name, homeNode))
-        } else if online.count == requiredMembers {
+        } else if spareMembers == 0 {
             atRisk.append(name)
         }
     }
@@ -166,8 +166,7 @@ package struct StillSafe: Sendable {
 
     /// What one more failure would do.
     private func outlook(isFull: Bool) -> String {
-        let upAfterFailure = up - 1
-        let losesMajority = cluster.hasAllNodes && upAfterFailure <= total / 2
+        let losesMajority = cluster.hasAllNodes && cluster.quorum.spare(among: up) <= 0
         if losesMajority || !atRisk.isEmpty {
             let subject = atRisk.isEmpty ? "the cluster" : atRisk.listed
             return "If one more node fails, \(subject) \(atRisk.count > 1 ? "stop" : "stops")."

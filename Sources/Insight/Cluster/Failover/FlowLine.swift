@@ -1,4 +1,3 @@
-import WarrenDiagnosis
 import WarrenManagementModel
 
 /// The traffic of one queue in the cells of a timeline, and what it says about the queue's deliveries.

@@ -1,37 +1,25 @@
-import WarrenDiagnosis
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// One answer about the recent traffic of a queue.
-struct FlowReading: Sendable {
+package struct FlowReading: Sendable {
     /// RabbitMQ's default for `consumer-disconnected-timeout`. The API does not show a node's own default.
     private static let defaultDisconnectedTimeout = 60_000
 
     let id: QueueID
     /// One sample for each step, newest first.
-    let samples: [QueueFlow.Sample]
+    package let samples: [QueueFlow.Sample]
     /// The time of the newest sample on the broker's clock; nil if the broker has only reported its current rates.
     let timestamp: Milliseconds?
-    let consumers: QueueFlow.Consumers?
+    package let consumers: QueueFlow.Consumers?
 
-    /// Reads the samples that the broker has kept of the last `span`. A broker without them gives its current rates.
-    static func ask(_ endpoint: any Inspecting, about id: QueueID, span: Milliseconds) async throws(EndpointError)
-        -> Self
-    {
-        let broker = try await endpoint.capabilities()
-        guard broker.has(.keptCounters), broker.keepsHistory, let rabbitMQ = endpoint as? any Surveying else {
-            let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
-            return Self(
-                id: id, samples: currentSample(of: queue), timestamp: nil, consumers: consumers(of: queue, on: broker))
-        }
-        let stepSeconds = Int(QueueFlow.step.inSeconds)
-        let (queue, kept, timestamp) = try await rabbitMQ.queueWithSamples(
-            id, span: QueueFlow.index(at: span) * stepSeconds, step: stepSeconds)
-        return Self(
-            id: id, samples: samples(of: queue, kept), timestamp: timestamp.map { Milliseconds($0) },
-            consumers: consumers(of: queue, on: broker))
+    package init(id: QueueID, samples: [QueueFlow.Sample], timestamp: Milliseconds?, consumers: QueueFlow.Consumers?) {
+        self.id = id
+        self.samples = samples
+        self.timestamp = timestamp
+        self.consumers = consumers
     }
 
-    private static func currentSample(of queue: QueueInfo) -> [QueueFlow.Sample] {
+    package static func currentSample(of queue: QueueInfo) -> [QueueFlow.Sample] {
         guard !queue.isDown, let stats = queue.messageStats, let ready = queue.messagesReady else { return [] }
         func rate(_ counters: Measured?...) -> Double { counters.compactMap { $0?.rate }.reduce(0, +) }
         let sample = QueueFlow.Sample(
@@ -42,7 +30,7 @@ struct FlowReading: Sendable {
     }
 
     /// Turns cumulative counters into one sample for each step between two of their values.
-    static func samples(of queue: QueueInfo, _ kept: KeptCounters) -> [QueueFlow.Sample] {
+    package static func samples(of queue: QueueInfo, _ kept: KeptCounters) -> [QueueFlow.Sample] {
         guard !queue.isDown, let readyCounts = kept.figures["messages_ready"] else { return [] }
         let valueCount = kept.figures.values.map(\.count).min() ?? 0
         func sum(_ names: [String], at index: Int) -> Double {
@@ -63,7 +51,7 @@ struct FlowReading: Sendable {
         }
     }
 
-    private static func consumers(of queue: QueueInfo, on broker: EndpointCapabilities) -> QueueFlow.Consumers? {
+    package static func consumers(of queue: QueueInfo, on broker: EndpointCapabilities) -> QueueFlow.Consumers? {
         guard let consumers = queue.consumerDetails else { return nil }
         let key = "consumer-disconnected-timeout"
         let settings = [queue.arguments["x-" + key], queue.effectivePolicyDefinition?[key]]
@@ -79,32 +67,34 @@ struct FlowReading: Sendable {
 
 /// Collects the traffic of the watched queues. Each reading reaches back to the one before, so the time in which the
 /// broker's lists hang is filled in afterwards.
-struct FlowWatch: Sendable {
+package struct FlowWatch: Sendable {
     /// A step is reported about this long after it began: channels emit their counts once a step, and the management
     /// plugin collects them once a step.
     static let reportingDelay = QueueFlow.step * 2
     /// RabbitMQ keeps its finest samples for this long. They are kept here for as long, also around each failure.
-    static let retention = Milliseconds(seconds: Double(KeptCounters.span))
+    package static let retention = Milliseconds(seconds: Double(KeptCounters.span))
     /// Each reading repeats this much of the one before.
     private static let overlap = QueueFlow.step * 4
     /// The traffic around this many of the nodes' events is kept.
     private static let maxKeptEvents = 40
 
-    private(set) var flows: [QueueFlow] = []
+    package private(set) var flows: [QueueFlow] = []
     private var askedAt: [QueueID: Milliseconds] = [:]
     /// The number of steps by which the log's clock is ahead of the broker's. Keeping it the same makes all readings
     /// of a sample fall into the same step.
     private var clockOffset: Int?
 
+    package init() {}
+
     /// How far back the next reading of a queue has to reach. A node that has returned may bring old samples with it.
-    func span(of queue: QueueID, _ log: ClusterLog) -> Milliseconds {
+    package func span(of queue: QueueID, _ log: ClusterLog) -> Milliseconds {
         guard let start = askedAt[queue].map({ $0 - Self.overlap }) else { return Self.retention }
         let hasNodeReturned = log.nodes.contains { $0.isServing && $0.since ?? -.infinity > start }
         return hasNodeReturned ? Self.retention : min(log.now - start, Self.retention)
     }
 
     /// Adds a reading that was requested at `time`, unless its answer was too late to be dated.
-    mutating func record(_ reading: FlowReading, askedAt time: Milliseconds, _ log: ClusterLog) {
+    package mutating func record(_ reading: FlowReading, askedAt time: Milliseconds, _ log: ClusterLog) {
         guard log.now - time <= Self.reportingDelay else { return }
         askedAt = askedAt.filter { time - $0.value < Self.retention }
         if !reading.samples.isEmpty { askedAt[reading.id] = time }

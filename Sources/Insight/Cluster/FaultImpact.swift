@@ -1,4 +1,3 @@
-package import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// The effect that a fault would have on queues and the cluster. The console shows the effect before the confirmation.
@@ -98,9 +97,8 @@ private struct Reach: Hashable {
 
     init(nodes: [ClusterNode], links: [FaultState.Link]) {
         all = nodes.map(\.name)
-        // A node that is starting or in a minority serves no clients, but it runs and can be part of a majority.
-        alive = Set(nodes.filter { !$0.isAway || $0.state == .minority || $0.state == .starting }.map(\.name))
-        drained = nodes.filter { $0.state == .draining || $0.state == .degraded }.map(\.name)
+        alive = Set(nodes.filter(\.state.mayVote).map(\.name))
+        drained = nodes.filter(\.state.hasStoppedMembers).map(\.name)
         cuts = Set(links.filter(\.isCut).map { Set($0.between) })
     }
 
@@ -122,7 +120,7 @@ private struct Reach: Hashable {
     }
 
     func reachesMajority(_ node: String, of members: [String]) -> Bool {
-        alive.contains(node) && members.count { reaches(node, $0) } * 2 > members.count
+        alive.contains(node) && Quorum(of: members.count).isMet(by: members.count { reaches(node, $0) })
     }
 
     func anyReachesMajority(of members: [String]) -> Bool {

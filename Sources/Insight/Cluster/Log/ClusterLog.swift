@@ -10,6 +10,11 @@ package import WarrenManagementModel
 /// log.merge(try await endpoint.timeline(seconds: 30))
 /// let incident = log.incidents.last
 /// ```
+///
+/// `NodeWatch` decides which node is asked what, ``NodeEvidence`` judges the answers, and ``ClusterObserver`` writes
+/// the changes into this log, from which everything reads. `ClusterWatch` in the monitor connects them. ``FlowWatch``
+/// collects each queue's traffic, and ``DeliveryPause`` is what that proves. `Tests/Tools/incidents` makes the
+/// fixtures, and `FailoverSimulationTests.swift` compares the log with true histories.
 package struct ClusterLog: Hashable, Sendable {
     /// How long confirms are kept. This is twice as long as an endpoint keeps them, so that nothing is lost between
     /// responses.

@@ -1,20 +1,7 @@
 import WarrenBasics
 package import WarrenManagementModel
+package import WarrenMessagesModel
 import WarrenTopology
-
-/// A message mover that can also take a lock, so that only one process at a time converts a queue.
-package protocol QueueLocking: PermissionChecking {
-    /// Takes the lock by declaring an exclusive queue, which the broker deletes when this process ends.
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if another process holds the lock.
-    func lock(_ id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> any QueueLock
-}
-
-/// The connection that holds a lock.
-package protocol QueueLock: Sendable {
-    /// The current counts of a queue in the lock's vhost. The management API's counts would be several seconds old.
-    func count(_ queue: String) async throws(EndpointError) -> (ready: Int, consumers: Int)
-    func release() async
-}
 
 /// Replaces a classic queue with a quorum queue of the same name.
 ///
@@ -40,10 +27,6 @@ package struct Conversion {
     package typealias Endpoint = any Inspecting & Administering
     /// A progress callback. It receives the move that is running now, and that move's counts so far.
     package typealias Report = @Sendable (MoveOrder, MoveTally) -> Void
-
-    /// The two halves of a conversion: `out` moves the messages to the temporary queue, and `back` moves them from
-    /// there to the final queue.
-    package enum Leg: Sendable { case out, back }
 
     /// How long Warren waits for clients to stop, or for a queue to be reported as empty. RabbitMQ reports a publisher
     /// for up to 10 s after its last message.
@@ -446,9 +429,4 @@ package struct Conversion {
     private func sleep(_ time: Duration) async throws(EndpointError) {
         do { try await Task.sleep(for: time) } catch { throw .cancelled }
     }
-}
-
-extension String {
-    /// Whether this names the temporary exchange of a conversion.
-    var isOfConversion: Bool { ConversionNames.isTemporary(ObjectID(vhost: "", name: self)) }
 }

@@ -26,7 +26,7 @@ package struct ClusterNode: Hashable, Sendable, Codable {
     package var isAway: Bool { state.isAway }
 
     /// Whether the node runs, but does not reach a majority of the nodes.
-    package var isApart: Bool { state == .cutOff || state == .minority }
+    package var isApart: Bool { state.isApart }
 }
 
 /// The current state of each node of a cluster, and which nodes can reach each other.
@@ -78,7 +78,15 @@ package struct Cluster: Hashable, Sendable, Codable {
 
     /// Whether at least half of the nodes are known to be unavailable. The metadata store then stops, because it needs
     /// a majority.
-    package var lacksMajority: Bool { hasAllNodes && !nodes.isEmpty && nodes.count(where: \.isAway) * 2 >= nodes.count }
+    package var lacksMajority: Bool {
+        hasAllNodes && !nodes.isEmpty && quorum.isBlocked(by: nodes.count(where: \.isAway))
+    }
+
+    /// Whether most nodes are known to serve clients. While some are in an unknown or degraded state, neither this nor
+    /// ``lacksMajority`` may be true.
+    package var hasMajority: Bool { quorum.isMet(by: nodes.count(where: \.isServing)) }
+
+    var quorum: Quorum { Quorum(of: nodes.count) }
 
     /// Whether the state of some node is not known.
     package var hasUnknownNodes: Bool { isOutOfContact || nodes.contains { $0.state == .unknown } }

@@ -56,7 +56,7 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
 
     /// Whether a replicated queue of this type needs a majority, and at most half of its members are online.
     static func isMinority(type: QueueType, online: [String], of members: [String]) -> Bool {
-        type.needsMajority && members.count > 1 && online.count * 2 <= members.count
+        type.needsMajority && members.count > 1 && type.spareMembers(online: online.count, of: members.count) < 0
     }
 
     /// Whether several nodes hold the queue's contents.

@@ -1,11 +1,10 @@
 import WarrenBasics
-import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// Chooses the queues whose leaders and confirms the failover timeline shows. Queues affected by the last incident come
 /// first, then the user's choice. If the user chose none, the replicated queues with the most traffic follow, and some
 /// classic ones. A queue that the user added always stays on the list.
-struct WatchList: Hashable, Sendable {
+package struct WatchList: Hashable, Sendable {
     /// The automatic choice is made from scratch for this many queue lists that show traffic, and is kept stable after
     /// that. One list is not enough, because the queues' rates do not all appear at once.
     static let settling = 5
@@ -23,7 +22,7 @@ struct WatchList: Hashable, Sendable {
     private let places: Int
     private var chosen: [QueueID]?
     /// Queues that the user added to the list.
-    private(set) var added: Set<QueueID> = []
+    package private(set) var added: Set<QueueID> = []
     /// Queues that the user removed: an incident does not bring them back.
     private var removed: Set<QueueID> = []
     /// Queues that the last incident hit: those that are down, then those that lost their leader.
@@ -47,14 +46,14 @@ struct WatchList: Hashable, Sendable {
     private var silent: Set<QueueID> = []
     private var listsWithTraffic = 0
     /// The queues of a probe, which are watched before all others.
-    var probed: [QueueID] = []
+    package var probed: [QueueID] = []
 
-    init(places: Int = ClusterTimeline.watchedMax) { self.places = places }
+    package init(places: Int = ClusterTimeline.watchedMax) { self.places = places }
 
     var rememberedCount: Int { leaders.count + rates.count }
 
     /// The watched queues, the most important first.
-    var queues: [QueueID] {
+    package var queues: [QueueID] {
         let activeWitnesses = chosen == nil ? witnesses : []
         let incidentQueues = lastAffected.filter { !removed.contains($0) }
         let candidates = (probed + incidentQueues + (chosen ?? automaticChoice) + activeWitnesses).uniqued()
@@ -68,7 +67,7 @@ struct WatchList: Hashable, Sendable {
 
     /// Sets the user's choice; nil for the automatic one. It also remembers which queues the user has added to the
     /// current list or removed from it, so that later incidents respect that.
-    mutating func choose(_ choice: [QueueID]?) {
+    package mutating func choose(_ choice: [QueueID]?) {
         let previousQueues = Set(queues)
         let newChoice = Set(choice ?? [])
         let newlyAdded = newChoice.subtracting(previousQueues)
@@ -82,7 +81,7 @@ struct WatchList: Hashable, Sendable {
     /// Takes over the queues that another console has chosen, when the endpoint cannot watch the queues of both
     /// consoles. Of this console's choice, only the queues that the user added remain. Returns whether the list
     /// changed.
-    mutating func adopt(queuesOf others: [QueueID]) -> Bool {
+    package mutating func adopt(queuesOf others: [QueueID]) -> Bool {
         let previousQueues = queues
         automaticChoice = others
         // Witnesses would take places from the adopted queues.
@@ -96,7 +95,7 @@ struct WatchList: Hashable, Sendable {
 
     /// Finds the listed queues that are down or stalled, or whose leader was on a node in `down`. These queues stay at
     /// the top of the watch list until the next incident. While no node is down, this records each queue's leader.
-    mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
+    package mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
         findStalled(listed, isNodeDown: !down.isEmpty)
         var affectedQueues: [QueueInfo] = []
         for index in listed.indices where listed[index].exclusive != true {
@@ -135,7 +134,7 @@ struct WatchList: Hashable, Sendable {
     }
 
     /// Marks the watched queues that get publishes but never confirm them, so that other queues can take their places.
-    mutating func findSilentQueues(in recording: ClusterLog) {
+    package mutating func findSilentQueues(in recording: ClusterLog) {
         for queue in recording.queues {
             guard let track = queue.track else { continue }
             let hasHadPublishes = rates[queue.id] != nil
@@ -150,7 +149,7 @@ struct WatchList: Hashable, Sendable {
     /// Updates the automatic choice from a queue list. Watched queues stay as long as they exist, so that the panel
     /// does not change whenever the traffic does. Only a queue without traffic or confirms is replaced, by one with
     /// traffic.
-    mutating func update(from page: Page<QueueInfo>, _ request: QueuePageRequest) {
+    package mutating func update(from page: Page<QueueInfo>, _ request: QueuePageRequest) {
         let isCompleteList = page.isWhole && request.vhost == nil && request.nameFilter.isEmpty
         let listedIDs = Set(page.items.map(\.id))
         forgetQueues(notIn: listedIDs, isCompleteList: isCompleteList)
@@ -287,4 +286,21 @@ extension QueueInfo {
     }
 
     fileprivate var traffic: Double { self.messageStats?.publish?.rate ?? 0 }
+}
+
+extension Array {
+    /// A small set of these queues that covers every node on which any of them has a member. Earlier queues are
+    /// preferred.
+    ///
+    /// - Parameter covered: The nodes that need no further queue.
+    package func covering(_ members: (Element) -> [String], beside covered: [String] = []) -> [Element] {
+        var uncoveredNodes = Set(flatMap(members)).subtracting(covered)
+        var chosenQueues: [Element] = []
+        func newNodeCount(_ queue: Element) -> Int { members(queue).count(where: uncoveredNodes.contains) }
+        while !uncoveredNodes.isEmpty, let bestQueue = self.max(by: { newNodeCount($0) < newNodeCount($1) }) {
+            chosenQueues.append(bestQueue)
+            uncoveredNodes.subtract(members(bestQueue))
+        }
+        return chosenQueues
+    }
 }

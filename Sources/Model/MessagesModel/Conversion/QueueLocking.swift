@@ -1,0 +1,15 @@
+package import WarrenManagementModel
+
+/// A message mover that can also take a lock, so that only one process at a time converts a queue.
+package protocol QueueLocking: PermissionChecking {
+    /// Takes the lock by declaring an exclusive queue, which the broker deletes when this process ends.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if another process holds the lock.
+    func lock(_ id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> any QueueLock
+}
+
+/// The connection that holds a lock.
+package protocol QueueLock: Sendable {
+    /// The current counts of a queue in the lock's vhost. The management API's counts would be several seconds old.
+    func count(_ queue: String) async throws(EndpointError) -> (ready: Int, consumers: Int)
+    func release() async
+}
