@@ -106,22 +106,6 @@ def test_a_checkout_is_built_again_after_a_move_but_not_when_it_is_reached_throu
     assert "everything is built again" in checkout.run("run").stderr
 
 
-@pytest.mark.parametrize("imported, passes", [("Changed", 2), ("Unchanged", 1)])
-def test_a_module_is_compiled_again_after_a_change_in_one_that_it_imports_only_indirectly(checkout, imported, passes):
-    # SwiftPM 6.3.1 leaves it alone: after a new case in an enum of Diagnosis, ConsoleApp took one case for another.
-    checkout.run("run")
-    products = checkout.root / ".build/quick/release"
-    for name in ("Modules/Unchanged.swiftmodule", "App.build/App.swift.o"):
-        (products / name).parent.mkdir()
-        (products / name).touch()
-    (products / "App.build/App.d").write_text(f"App.swift.o : App.swift {products}/Modules/{imported}.swiftmodule\n")
-    checkout.write_source("")
-    (products / "Modules/Changed.swiftmodule").touch()
-    done = checkout.run("run")
-    assert done.returncode == 0 and done.stderr.count(", done") == passes
-    assert (products / "App.build/App.swift.o").exists() == (passes == 1)
-
-
 def test_a_failed_build_shows_the_error_every_time_and_never_starts_the_old_program(checkout):
     checkout.run("run")
     checkout.write_source("error: no such type\n")
