@@ -24,7 +24,6 @@ extension MessagesCommand {
 
         @Argument(help: ArgumentHelp("The broker's address, then the queues.", valueName: "address-queue")) var words:
             [String] = []
-
         @Flag(
             help: "Convert even if messages cannot keep their exchange or key, so that retries through these are lost.")
         var allowReaddressing = false
@@ -47,7 +46,7 @@ extension MessagesCommand {
                 for plan in plans where plan.radius.effects.needsOwnConfirmation && !allowReaddressing {
                     try askToAcceptReaddressing(of: plan.order.target.name)
                 }
-                if dryRun { return }
+                if dryRun { return Main.warn("this was a dry run, so nothing was changed") }
                 // The result says this too, but this run may be killed before it prints the result.
                 for plan in plans where plan.radius.effects.conversionStage == .interrupted {
                     Main.standardError("\(plan.order.target.name): resuming; \(ConversionResult.duplicates)".visible)

@@ -211,7 +211,6 @@ struct QueuesCommand: Subcommand {
         /// Prints the plans and asks. A queue whose name must be typed gets its own question, and the others share a
         /// final one.
         private func confirm(_ plans: [ShellChanges.Plan], _ changes: ShellChanges) async throws {
-
             var needsFinalQuestion = false
             for plan in plans {
                 changes.show(plan)

@@ -78,7 +78,6 @@ struct RecordCommand: AsyncParsableCommand, LoggingCommand {
     /// Records the broker until the task is cancelled or the file reaches its limit, and prints each event. With
     /// `--probe`, it also measures confirms.
     private func record(_ target: RemoteTarget, with writer: RecordingWriter, probeQueue: QueueID) async throws {
-
         var diagnosis = DiagnosisOptions()
         diagnosis.patience = target.context?.patience ?? diagnosis.patience
         diagnosis.maxWaits = target.context?.maxWaits ?? []
@@ -92,7 +91,6 @@ struct RecordCommand: AsyncParsableCommand, LoggingCommand {
             if file == StandardStream.name { Main.standardError(line) } else { Main.standardOutput(line) }
         }
     }
-
 }
 
 extension RecordingWriter {

@@ -11,7 +11,7 @@ struct WarrenCommand: AsyncParsableCommand {
             warren localhost                    the RabbitMQ on this machine
             warren mq.example:15671 --user ops  another machine, over HTTPS
             warren --context production         a broker that you have saved
-            warren [--data DIR]                 an embedded broker; DIR keeps its data
+            warren [--data DIR]                 a broker of its own, kept in DIR
             """,
         version: Build.version,
         subcommands: [

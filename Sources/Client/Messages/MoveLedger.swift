@@ -50,7 +50,7 @@ struct MoveLedger {
     /// How many more messages may be acknowledged while the queue still delivers; nil for no limit. Each
     /// acknowledgement lets the broker deliver another message, so without a limit it could deliver more than the user
     /// asked to move.
-    private var acksAllowedWhileDelivering: Int?
+    var acksAllowedWhileDelivering: Int?
     private var mayAcknowledge: Bool { acksAllowedWhileDelivering != 0 }
 
     private(set) var tally = MoveTally()

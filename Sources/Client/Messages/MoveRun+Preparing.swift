@@ -50,7 +50,8 @@ extension MoveRun {
         }
         let safety = try SafetyCopy(plan)
         let source: any MoveSource
-        if let channel, let countsAtStart, plan.limitsUnsavedMessages || order.rate != nil {
+        let readsInRounds = plan.limitsUnsavedMessages || plan.mustSampleMessages || order.rate != nil
+        if let channel, let countsAtStart, readsInRounds {
             source = RoundSource(order, plan, on: channel, safety: safety, start: countsAtStart)
         } else if let channel, let countsAtStart {
             let mayBeAutoDelete = plan.source?.isAutoDelete != false

@@ -72,7 +72,7 @@ final class MoveRun: @unchecked Sendable {
     private var pace: Pace?
     private var isPaceTimerSet = false
     /// Whether a stop first passes on the messages that were requested, because a requeue could drop them.
-    private let finishesRequested: Bool
+    private var finishesRequested: Bool { order.source == .queue && safety.isRequeueRisky }
     /// The target whose policies have become stricter during the move.
     private var stricterTarget: MovePlan.StricterTarget?
     /// When the first delivery was held until the end of the move.
@@ -131,7 +131,7 @@ final class MoveRun: @unchecked Sendable {
         self.safety = safety
         self.clock = clock
         pace = order.rate.map(Pace.init)
-        finishesRequested = order.source == .queue && plan.limitsUnsavedMessages
+
         router = MoveRouter(plan)
         notableTexts = plan.readsAllProperties ? nil : plan.notableTexts.map { Array($0.utf8) }
         ledger = MoveLedger(keeps: order.keeps, allowance: source.allowance)
@@ -326,6 +326,9 @@ final class MoveRun: @unchecked Sendable {
         loop.preconditionInEventLoop()
         return hasBegun && wantsMore && !isStopped && postponed.isEmpty && ledger.unanswered == 0
     }
+
+    /// For a source whose ``MoveSource/allowance`` has changed. It counts from now.
+    func limitAcknowledgements(to allowance: Int?) { ledger.acksAllowedWhileDelivering = allowance }
 
     /// Whether the source should give another message now.
     var acceptsMoreMessages: Bool {
@@ -782,7 +785,7 @@ final class MoveRun: @unchecked Sendable {
         waiter.continuation.resume()
     }
 
-    private func onLoop<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
+    func onLoop<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { continuation in executeOnLoop { continuation.resume(returning: work()) } }
     }
 
@@ -821,7 +824,6 @@ final class MoveRun: @unchecked Sendable {
         if let lastSeen, lastSeen != seen { clock.touch() }
         lastSeen = seen
     }
-
 }
 
 extension UnsafeRawBufferPointer {

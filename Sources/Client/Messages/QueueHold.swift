@@ -17,11 +17,9 @@ final class QueueHold: MessageSource, MessageMoving {
         var newMessages: [ReadMessage] = []
         /// The delivery tags of the messages that are held now.
         var tags: Set<UInt64> = []
-
         /// The number of messages that are held but not shown, because the byte limit was reached.
         var unshownCount = 0
         var bytes = 0
-
         var status = HoldStatus()
         /// Why the messages are no longer held.
         var failure: String?
@@ -57,7 +55,7 @@ final class QueueHold: MessageSource, MessageMoving {
         self.mover = mover
         channel = try await connection.openChannel()
         safety = try SafetyCopy(plan)
-        reader = RoundReader(plan, on: channel, consumerTagPrefix: HoldStatus.tagPrefix)
+        reader = RoundReader(plan, on: channel, safety: safety, consumerTagPrefix: HoldStatus.tagPrefix)
         let ready = try await channel.count(queue).ready
         setCallbacks()
         contents.withLock { $0.status.isHarmedByReturn = plan.isHarmedByReturn }
@@ -139,7 +137,6 @@ final class QueueHold: MessageSource, MessageMoving {
                 contents.unshownCount += 1
             }
             contents.tags.insert(delivery.tag)
-
             contents.bytes += message.size
         }
         reader.recordDelivery(bytes: message.size)

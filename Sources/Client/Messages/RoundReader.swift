@@ -30,7 +30,7 @@ final class RoundReader: Sendable {
         var waiter: EventLoopPromise<Void>?
     }
 
-    /// The first round is small, because the sizes of the messages are not known yet.
+    /// The first round is small, because neither the sizes of the messages nor their delivery counts are known yet.
     private static let firstRound = 8
     /// A round asks for at most this many times the number of messages received so far.
     private static let roundGrowth = 3
@@ -46,15 +46,17 @@ final class RoundReader: Sendable {
     private let consumerTagPrefix: String
     /// Whether a round goes on to its end even if the task is cancelled, because a requeue could drop a message.
     private let finishesRounds: Bool
+    private let safety: SafetyCopy
     private let counts = Mutex(Counts())
 
-    init(_ plan: MovePlan, on channel: ClientChannel, consumerTagPrefix: String) {
+    init(_ plan: MovePlan, on channel: ClientChannel, safety: SafetyCopy, consumerTagPrefix: String) {
+        self.safety = safety
         queue = plan.order.from.name
         self.channel = channel
         self.consumerTagPrefix = consumerTagPrefix
         // The broker would delete an auto-delete queue when a consumer leaves.
         usesGet = plan.source?.isAutoDelete != false
-        finishesRounds = plan.limitsUnsavedMessages
+        finishesRounds = plan.limitsUnsavedMessages || plan.mustSampleMessages
     }
 
     var received: Int { counts.withLock { $0.received } }
@@ -78,7 +80,7 @@ final class RoundReader: Sendable {
         counts.withLock { counts in
             let fittingCount = (bytes + counts.largestSize - 1) / counts.largestSize
             let limit = min(fittingCount, max(Self.firstRound, Self.roundGrowth * counts.received))
-            return finishesRounds ? min(limit, MoveOrder.maxUnsaved) : limit
+            return safety.isRequeueRisky ? min(limit, MoveOrder.maxUnsaved) : limit
         }
     }
 

@@ -5,6 +5,8 @@ internal import WarrenMessagesModel
 
 /// The messages of a queue, for a move that must limit what is on its way: because a requeue could drop a message, or
 /// because the move has a rate. A round is requested only when the one before is at the target or in the safety copy.
+///
+/// If the first round is only a sample, and shows no risk, a ``QueueSource`` reads the rest at full speed.
 final class RoundSource: MoveSource {
     /// With a rate, a round has the messages of this many seconds.
     private static let secondsPerRound = 2
@@ -15,11 +17,13 @@ final class RoundSource: MoveSource {
     private let safety: SafetyCopy
     /// The queue's counts when the move began.
     private let start: QueueLength
+    private let onlySamples: Bool
     private let state: NIOLoopBoundBox<State>
 
     private struct State {
         var isInRound = false
         var isExhausted = false
+        var successor: QueueSource?
         /// The acknowledgements that wait for the end of the round.
         var deferred: [MoveLedger.Acknowledgement] = []
     }
@@ -30,11 +34,13 @@ final class RoundSource: MoveSource {
         self.channel = channel
         self.safety = safety
         self.start = start
-        reader = RoundReader(plan, on: channel, consumerTagPrefix: QueueSource.consumerTag + ".")
+        onlySamples = plan.mustSampleMessages && order.rate == nil && !order.holdsMessages
+        reader = RoundReader(plan, on: channel, safety: safety, consumerTagPrefix: QueueSource.consumerTag + ".")
         state = .makeBoxSendingValue(State(), eventLoop: channel.eventLoop)
     }
 
-    var isExhausted: Bool { state.value.isExhausted }
+    private var successor: QueueSource? { state.value.successor }
+    var isExhausted: Bool { successor?.isExhausted ?? state.value.isExhausted }
     var isDelivering: Bool { state.value.isInRound }
     var readyAtStart: Int? { start.ready }
     var receivedBytes: Int { channel.receivedBodyBytes }
@@ -50,7 +56,7 @@ final class RoundSource: MoveSource {
     }
 
     func supply(_ run: MoveRun) {
-        guard !state.value.isInRound, !isExhausted, run.isReadyForRound else { return }
+        guard !state.value.isInRound, successor == nil, !isExhausted, run.isReadyForRound else { return }
         let staying = run.progress.tally.held(by: order)
         let unread = (order.selection.isEmpty ? order.count : start.ready) - reader.received
         let paced = order.rate.map { $0 * Self.secondsPerRound } ?? .max
@@ -62,11 +68,29 @@ final class RoundSource: MoveSource {
         }
 
         state.value.isInRound = true
+        if onlySamples, reader.received > 0, !safety.isRequeueRisky { return handOver(unread, for: run) }
         Task {
             let result = await readRound(of: size)
             run.executeOnLoop { [self] in finishRound(result, for: run) }
         }
     }
+
+    /// Starting the successor counts as a round, so that a stop waits for it.
+    private func handOver(_ count: Int, for run: MoveRun) {
+        var rest = order
+        rest.count = count
+        let source = QueueSource(rest, on: channel, isAutoDelete: false, safety: safety, start: start)
+        state.value.successor = source
+        run.limitAcknowledgements(to: source.allowance)
+        Task {
+            var result = RoundResult.ended(.complete)
+            do throws(ClientError) { try await source.begin(for: run) } catch { result = .linkFailed(error) }
+            run.executeOnLoop { [self, result] in finishRound(result, for: run) }
+        }
+    }
+
+    func setReading(_ isReading: Bool) { successor?.setReading(isReading || state.value.isInRound) }
+    func tick(_ run: MoveRun) { successor?.tick(run) }
 
     private enum RoundResult {
         case ended(RoundReader.End)
@@ -92,7 +116,10 @@ final class RoundSource: MoveSource {
         run.advance()
     }
 
-    func stop(for run: MoveRun) async throws(ClientError) { await run.wait { [self] in !state.value.isInRound } }
+    func stop(for run: MoveRun) async throws(ClientError) {
+        await run.wait { [self] in !state.value.isInRound }
+        try await run.onLoop { [self] in successor }?.stop(for: run)
+    }
 
     func acknowledge(_ tag: UInt64, multiple: Bool) {
         if state.value.isInRound {
@@ -107,6 +134,7 @@ final class RoundSource: MoveSource {
     }
 
     func finish(_ tally: inout MoveTally) {
+        if let successor { return successor.finish(&tally) }
         if channel.failure != nil { safety.recordUnreceived(reader.outstanding) }
         channel.complete(&tally, of: order, start: start)
     }

@@ -33,6 +33,8 @@ final class SafetyCopy: Sendable {
         var report: ReturnReport?
         /// The messages that were on their way when the link broke.
         var unreceived = 0
+        /// Whether a message at or over its delivery limit has arrived.
+        var hasSeenMessageAtLimit = false
 
         func isAcknowledged(_ tag: UInt64) -> Bool { tag <= acknowledgedUpTo || entries[tag]?.isAcknowledged == true }
 
@@ -98,6 +100,7 @@ final class SafetyCopy: Sendable {
                 contents.hasUnwritten = true
             }
             if !whenReturned.isEmpty { contents.entries[delivery.tag]?.whenReturned = whenReturned }
+            if whenReturned.contains(where: \.isOfDeliveryLimit) { contents.hasSeenMessageAtLimit = true }
             guard !whenAdded.isEmpty else { return }
             contents.entries[delivery.tag]?.whenAdded = whenAdded
             contents.targets.formUnion(targets.map(\.queue.name.exact))
@@ -117,14 +120,12 @@ final class SafetyCopy: Sendable {
         return await withCheckedContinuation { continuation in writer.flush { continuation.resume(returning: $0) } }
     }
 
-    /// Records that the link broke while up to `count` messages were on their way. They count as possibly lost if the plan,
-    /// or any message that did arrive, shows that a requeue can drop one.
+    /// Whether the plan, or any message so far, shows that a requeue can drop a message that is on its way.
+    var isRequeueRisky: Bool { expectsLossByRequeue || contents.withLock { $0.hasSeenMessageAtLimit } }
+
+    /// Records that the link broke while up to `count` messages were on their way.
     func recordUnreceived(_ count: Int) {
-        contents.withLock { contents in
-            if expectsLossByRequeue || contents.entries.values.contains(where: { !$0.whenReturned.isEmpty }) {
-                contents.unreceived = count
-            }
-        }
+        if isRequeueRisky { contents.withLock { $0.unreceived = count } }
     }
 
     /// Writes the new messages in the background.
@@ -259,5 +260,14 @@ extension SavedMessage {
             queue: queue, exchange: readMessage.originalExchange, key: readMessage.key,
             properties: Array(properties.bytes),
             body: Array(message.body))
+    }
+}
+
+extension Hazard {
+    fileprivate var isOfDeliveryLimit: Bool {
+        switch self {
+        case .deliveryLimit, .overDeliveryLimit: true
+        default: false
+        }
     }
 }

@@ -23,7 +23,6 @@ package enum PanelEffect: Sendable {
 
     /// Asks for confirmation, and then sends the change.
     case confirm(ConsoleOrder)
-
     /// Sends a change without asking for confirmation.
     case send(ConsoleOrder)
     /// Stops a long-running change, such as a drill, and lets it clean up.

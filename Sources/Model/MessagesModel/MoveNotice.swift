@@ -48,9 +48,8 @@ package struct MoveNotice: Hashable, Sendable {
             details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters are reset.")
         }
         if needsSafetyCopy { warnOfSafetyCopy(order) }
-        // Without a copy, a held message stays at risk after it has arrived.
-        let savesWhatArrives = order.safetyCopies != nil || !order.holdsMessages
-        if takesUnreadMessages, plan.limitsUnsavedMessages, savesWhatArrives {
+        // Without a copy, a message that has to stay is at risk even after it has arrived.
+        if takesUnreadMessages, plan.limitsUnsavedMessages, order.safetyCopies != nil {
             warnings.append(
                 "Warren requests \(MoveOrder.maxUnsaved) messages at a time, so a broken link can lose at most that many."
             )

@@ -175,6 +175,10 @@ package struct MovePlan: Sendable {
     /// Whether deliveries are at risk until they are saved, so that only ``MoveOrder/maxUnsaved`` may be on their way.
     package var limitsUnsavedMessages: Bool { !lossesByRequeue.isEmpty }
 
+    /// Whether only the messages themselves can show if a requeue would drop them. Dead letters may be over the delivery
+    /// limit although nothing leads to their queue any more.
+    package var mustSampleMessages: Bool { source?.deliveryLimit != nil && !limitsUnsavedMessages }
+
     /// The write permissions of which the user must have one before any message is read. Empty if it is enough to check
     /// permissions for each message once it has been read.
     package var alternativePermissions: [WritePermission] {
@@ -252,10 +256,18 @@ package struct MovePlan: Sendable {
         if case .queue(let name) = order.target { names = [name.exact] }
         if case .exchange(let name) = order.target { names = target.route(from: name, keys: nil).queues }
 
-        let policies = try await target.currentPolicies(at: endpoint)
+        // A queue that is declared again may have other arguments.
+        let (policies, declared) = try await concurrently { () throws(EndpointError) in
+            try await target.currentPolicies(at: endpoint)
+        } and: { [id = targetQueue?.queue.id] () throws(EndpointError) -> QueueInfo? in
+            guard let id else { return nil }
+            do throws(EndpointError) {
+                return try await endpoint.listedQueue(id, withStatistics: false)
+            } catch .notFound { return nil }
+        }
         for name in names where !name.wrappedValue.hasPrefix(TailOrder.queuePrefix) {
-            guard let planned = target.behaviour(of: name), let current = target.behaviour(of: name, under: policies)
-            else { continue }
+            guard let planned = target.behaviour(of: name) else { continue }
+            let current = target.behaviour(of: declared ?? planned.queue, under: policies)
             if let stricter = novelty(of: current, since: planned) { return stricter }
         }
         return nil

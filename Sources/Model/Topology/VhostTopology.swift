@@ -51,8 +51,9 @@ package final class VhostTopology: Sendable {
     }
 
     /// How a queue behaves under other policies than those that it was read with.
-    package func behaviour(of name: ExactName, under policies: PolicyIndex) -> QueueBehaviour? {
-        guard var queue = queues[name] else { return nil }
+    package func behaviour(of queue: QueueInfo, under policyList: [PolicyInfo]) -> QueueBehaviour {
+        let policies = PolicyIndex(policyList, on: broker)
+        var queue = queue
         queue.effectivePolicyDefinition = nil
         // Only the broker can evaluate some patterns, so its choice of such a policy stands.
         let keepsPolicy = policies.ignoredPolicies.contains { $0.policy.name.exact == queue.policy.exact }
@@ -61,14 +62,14 @@ package final class VhostTopology: Sendable {
     }
 
     /// Reads the vhost's policies and operator policies again, both at once.
-    package func currentPolicies(at endpoint: any Inspecting) async throws(EndpointError) -> PolicyIndex {
-        guard broker.hasPolicies else { return PolicyIndex([], on: broker) }
+    package func currentPolicies(at endpoint: any Inspecting) async throws(EndpointError) -> [PolicyInfo] {
+        guard broker.hasPolicies else { return [] }
         let (policies, operatorPolicies) = try await concurrently { () throws(EndpointError) in
             try await endpoint.policies(vhost: vhost)
         } and: { [vhost] () throws(EndpointError) in
             try await endpoint.operatorPolicies(vhost: vhost)
         }
-        return PolicyIndex(policies + operatorPolicies, on: broker)
+        return policies + operatorPolicies
     }
 
     /// The exchanges that are bound to a queue and pass a message with these keys to it alone. Pass nil for any message.

@@ -138,7 +138,10 @@ final class HeadlessConsole {
                 }
             case .perform(let consoleOrder):
                 let executor = Executor(services, log: log, lockRefusal: nil) { _ in nil }
-                await handle(ConsoleEvent(await executor.carryOut(consoleOrder.order), of: consoleOrder))
+                let outcome = await executor.carryOut(consoleOrder.order)
+                await handle(ConsoleEvent(outcome, of: consoleOrder))
+                // A second question takes no key until there was time to read it.
+                if outcome.surprise != nil { try? await Task.sleep(for: ConfirmDialog.readingTime) }
             case .verify(let consoleOrder):
                 await handle(.verified(consoleOrder, isDone: await consoleOrder.order.isDone(at: endpoint)))
             case .request(let request): request.base.send(services)

@@ -188,7 +188,8 @@ struct ShovelTests {
         try values.fill("here")
         let terminal = try await terminal(broker)
         try await terminal.move("here", to: "there")
-        try await terminal.wait(forText: "the broker has no shovel plugin (rabbitmq_shovel); over AMQP: 127.0.0.1:1")
+        try await terminal.wait(forText: "the broker has no shovel plugin (rabbitmq_shovel); over AMQP:")
+        try await terminal.wait(forText: "127.0.0.1:1 cannot be reached")
         #expect(try Clients.look(at: "here", at: broker.uri).ready == 10)
     }
 
@@ -281,7 +282,7 @@ struct EncryptedMoveTests {
         // 0.0.0.0 reaches this machine, but is no loopback address: the variables apply.
         let variables = ["http_proxy": "http://ops:s3cret@127.0.0.1:\(http)", "no_proxy": "example"]
         let snapshot = ["snapshot", "--insecure", "--connect"]
-        let perf = ["perf", "--uri"]
+        let perf = ["perf", "--unlock", "0.0.0.0", "--uri"]
         let commands = [
             (snapshot + ["http://0.0.0.0:\(api)"], "there"),
             (snapshot + ["http://0.0.0.0:\(broker.httpPorts[0])"], "of http_proxy did not open a tunnel to port"),

@@ -390,7 +390,8 @@ def test_the_help_is_short_and_begins_with_five_examples(binary):
     assert len(lines) <= 40 and max(map(len, lines)) <= 80
     assert all(re.match(r"(USAGE:)? +warren ", line) for line in lines[:5]) and "demo" in lines[0]
     serve = output(binary, "serve", "--help")
-    assert all(option in serve and option not in "".join(lines) for option in ("--nodes", "--data", "--tls-certificate"))
+    assert all(option in serve and option not in "".join(lines) for option in ("--nodes", "--tls-certificate"))
+    assert "--data" in serve and "--data" in lines[4]
 
 
 @pytest.mark.parametrize("typed, offered", [

@@ -65,6 +65,28 @@ def test_a_first_signal_waits_for_the_requested_messages_however_slowly_they_arr
     assert 0 < len(saved(place)) == 200 - len(place.take("dead")) < 200, said
 
 
+@on("4.3", warren=False)
+def test_dead_letters_whose_source_is_gone_are_found_to_be_at_risk_by_a_sample(place):
+    place.declare("review", "quorum")
+    place.declare("work", "quorum", dead_letter_exchange="", dead_letter_routing_key="review")
+    place.publish("work", 600, size=1_000)
+    with place.connection.channel() as channel:
+        channel.basic_qos(prefetch_count=300)
+        for delivery, _, _ in channel.consume("work", inactivity_timeout=0.2):
+            if delivery:
+                channel.basic_reject(delivery.delivery_tag)
+            elif place.ready("review") == 600:
+                break
+    place.channel.queue_delete("work")
+    with Wire(place.broker.ports["amqp"][0], speed=500_000) as wire:
+        with start(place, "queues", "purge", "review", "--keep-copy", "--yes", "--amqp", wire.uri) as purge:
+            eventually(lambda: wire.received > 200_000, "some messages")
+            wire.cut()
+            said = purge.communicate()[0]
+    eventually(lambda: len(place.api("GET", "vhosts", "/connections")) <= 1, "the end of the connection")
+    assert len(saved(place)) + len(place.take("review")) >= 550, said
+
+
 @on()
 def test_without_copies_nothing_is_written_and_the_plan_names_the_risk(place):
     fragile_queue(place, 120, size=0)
@@ -87,6 +109,19 @@ def test_a_limit_that_is_set_during_a_move_stops_it(place):
             said = move.communicate()[0]
     assert move.returncode == 1 and "target got a limit of 3,000 messages during the move" in said, said
     eventually(lambda: place.ready("source") + place.ready("target") == 8_000, "every message")
+
+
+@on()
+def test_a_target_that_is_declared_again_with_a_limit_stops_a_slow_move(place):
+    for queue in "source", "target":
+        place.declare(queue, "classic")
+    place.publish("source", 30)
+    with start(place, "messages", "move", "source", "--to", "target", "--rate", "1", "--yes") as move:
+        eventually(lambda: place.ready("target"), "the first message")
+        place.channel.queue_delete("target")
+        place.declare("target", "classic", max_length=3)
+        move.communicate()
+    assert move.returncode == 1 and place.ready("source") > 20
 
 
 @on("4.3")
@@ -195,7 +230,7 @@ def test_an_import_names_unknown_keys_and_leaves_out_a_policy_that_they_would_wi
     policy = {"name": "limit", "pattern": "", "apply_to": "streams", "definition": {"max-length": 5}}
     file.write_text(json.dumps({"virtual_hosts": [{"name": "other"}], "policies": [policy]}))
     done = place.warren("definitions", "import", file, "--vhost", place.vhost, "--yes")
-    assert done.returncode == 1 and "apply_to in policies and virtual_hosts" in done.stdout, done
+    assert done.returncode == 1 and "apply_to in policies, virtual_hosts" in done.stdout, done
     assert place.api("GET", "policies") == []
 
 
@@ -209,10 +244,6 @@ def test_a_load_test_and_a_drill_on_another_machine_obey_the_lock_and_are_logged
     done = run(*tethered([*words, "--unlock", "0.0.0.0"], environment))
     records = [json.loads(line) for line in log.read_text().splitlines()]
     assert done.returncode == 0 and len(records) == 2 and "guest:guest" not in log.read_text(), done
-
-
-def test_the_help_lists_the_option_that_keeps_the_embedded_broker_s_data(binary):
-    assert "--data" in run(binary, "--help").stdout
 
 
 @on("4.3")
@@ -312,3 +343,45 @@ def test_a_form_asks_before_it_removes_a_key_that_another_client_has_added(place
         screen.console.press("\r")
         screen.says("Another client has changed this policy .* removes overflow=")
     assert "overflow" in place.api("GET", "policies", "/jobs")["definition"]
+
+
+@on("4.3")
+@in_the_console
+def test_closing_a_connection_asks_again_if_its_exclusive_queue_has_filled_up(place):
+    place.channel.queue_declare("own", exclusive=True)
+    place.wait_for_statistics("own", 0)
+    with place.screen("connections", "guest") as screen:
+        screen.console.press("x")
+        screen.says("exclusive queue with 0 messages")
+        place.publish("own", 5_000)
+        screen.console.press("y")
+        screen.says("with 5,000 messages")
+
+
+@on("4.3")
+@in_the_console
+def test_deleting_a_vhost_asks_again_if_a_queue_has_filled_up(place):
+    place.declare("jobs", "quorum")
+    place.wait_for_statistics("jobs", 0)
+    with place.screen("vhosts", place.vhost) as screen:
+        screen.console.press(CTRL_D)
+        screen.says("1 queue with 0 messages")
+        screen.console.press(place.vhost, wait=0.1)
+        place.publish("jobs", 5_000)
+        screen.console.press("\r")
+        screen.says("with 5,000 messages")
+
+
+@on("4.3")
+@in_the_console
+def test_a_quorum_queue_whose_consumer_has_just_taken_messages_does_not_pass_as_empty(place):
+    place.declare("jobs", "quorum")
+    place.channel.basic_qos(prefetch_count=1_000)
+    place.channel.basic_consume("jobs", lambda *_: None)
+    place.wait_for_statistics("jobs", 0)
+    with place.screen("queues", "jobs") as screen:
+        screen.console.press(CTRL_D)
+        screen.says("0 ready and 0 unacked.*1 consumer is cancelled")
+        place.publish("jobs", 800)
+        screen.console.press("y")
+        screen.says("0 ready and 800 unacked")

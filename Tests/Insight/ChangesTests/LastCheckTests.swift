@@ -91,6 +91,32 @@ struct LastCheckTests {
         }
     }
 
+    @Test("messages that come and go in a queue with a consumer ask again only once")
+    func busyQueue() {
+        var queue = QueueInfo(vhost: "/", name: "jobs")
+        queue.messagesReady = 0
+        queue.messagesUnacknowledged = 0
+        queue.consumers = 1
+        let idle = BlastRadius.deleting([queue])
+        queue.messagesUnacknowledged = 1
+        #expect(BlastRadius.deleting([queue]).newConsequences(since: idle) == nil)
+        #expect(BlastRadius.deleting([queue]).growth(since: idle) != nil)
+    }
+
+    @Test("a queue that was to be left as it is does not join the deletion without a question")
+    func leftOut() async throws {
+        try await withRig { rig in
+            try await rig.declare("a", "b")
+            try await rig.channel.call(BasicConsume(queue: "b", consumerTag: "worker"))
+            let folder = rig.log.file.deletingLastPathComponent().path
+            let group = ChangeOrder.all(
+                ["a", "b"].map { QueueCopy(queue: id($0), path: "\(folder)/\($0)", notes: folder).deletion })
+            let confirmed = group.confirmed(after: try await group.readConsequences(PlanSource(rig.broker)).get())
+            try await rig.channel.call(BasicCancel(consumerTag: "worker"))
+            #expect(try await rig.executor.check(confirmed.steps[0])?.reason == "the change now includes b")
+        }
+    }
+
     @Test(
         "a count that has grown by more than a quarter asks again, but only once", arguments: [(25, false), (26, true)])
     func growth(added: Int, asksAgain: Bool) async throws {

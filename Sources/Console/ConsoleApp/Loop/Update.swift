@@ -207,7 +207,6 @@ extension ConsoleState {
     private mutating func receiveBlastRadius(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect]
     {
         let result = result.map { radius in
-
             var radius = radius
             stamp(&radius)
             return radius

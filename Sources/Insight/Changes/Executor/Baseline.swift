@@ -42,7 +42,14 @@ extension Baseline {
     package init(_ setting: Setting, replacing original: Setting?) {
         let id = setting.id
         self.init(original: original?.fields, replacement: setting.fields) { endpoint throws(EndpointError) in
-            try await endpoint.configuring.settings([id.kind], vhost: nil, name: nil).first { $0.id == id }?.fields
+            let current = try await endpoint.configuring.settings([id.kind], vhost: nil, name: nil).first {
+                $0.id == id
+            }
+            // A form that changes a vhost or a user does not create it again.
+            if current == nil, original != nil, id.kind == .vhost || id.kind == .user {
+                throw .notFound("'\(id.name.isEmpty ? id.vhost : id.name)'")
+            }
+            return current?.fields
         }
     }
 }

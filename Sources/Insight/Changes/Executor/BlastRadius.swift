@@ -41,7 +41,6 @@ package struct BlastRadius: Sendable {
         self.lostMessages = lostMessages
         self.needsTypedName = needsTypedName
         self.allowsOptions = allowsOptions
-
         self.effects = effects
         self.warnings = warnings
         self.readAt = readAt

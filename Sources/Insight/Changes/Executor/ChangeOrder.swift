@@ -130,7 +130,7 @@ package struct ChangeOrder: Sendable {
     /// must type the name if the change gives up a safeguard or destroys an unknown number of messages.
     package func readConsequences(_ source: PlanSource) async -> Result<BlastRadius, EndpointError> {
         do throws(EndpointError) {
-            let effects = try await SideEffects.read(operations, at: source.endpoint)
+            let effects = try await SideEffects.read(operations, from: source)
             var radius = try await readBlastRadius(source, effects)
             radius.effects = effects
             if let warning = try await baseline?.warning(at: source.endpoint, about: words.noun) {

@@ -7,6 +7,8 @@ import WarrenTopology
 enum Consequence: Hashable, Sendable {
     /// The messages that the order destroys in all.
     case loss
+    /// A queue of a group exists, and is not left out.
+    case change(QueueID)
     case purge(QueueID)
     /// A queue is deleted although it is not empty.
     case deletionOfMessages(QueueID)
@@ -63,9 +65,12 @@ extension BlastRadius {
         var consumed: [String] = []
         for case .deletionOfMessages(let queue) in newKinds { filled.append(queue.name) }
         for case .cancellationOfConsumers(let queue) in newKinds { consumed.append(queue.name) }
-        if !filled.isEmpty { return "messages have arrived in \(Figures.some(filled.sorted()))" }
         if !consumed.isEmpty { return "a consumer has subscribed to \(Figures.some(consumed.sorted()))" }
-        return "the change has new side effects"
+        if !filled.isEmpty { return "messages have arrived in \(Figures.some(filled.sorted()))" }
+        var included: [String] = []
+        for case .change(let queue) in newKinds { included.append(queue.name) }
+        return included.isEmpty
+            ? "the change has new side effects" : "the change now includes \(Figures.some(included.sorted()))"
     }
 
     /// A clause for the consequences that reach further than in `earlier`; nil if none does.

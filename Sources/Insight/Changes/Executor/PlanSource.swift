@@ -26,20 +26,26 @@ package struct PlanSource: Sendable {
     }
 
     /// Reads queues with their statistics and their latest counts, in the order of `ids`. Those that do not exist are
-    /// left out.
-    func queues(_ ids: [QueueID]) async throws(EndpointError) -> [QueueInfo] {
+    /// left out. With `countsUnacked`, the last check also makes sure that an empty queue has no unacknowledged messages.
+    func queues(_ ids: [QueueID], countsUnacked: Bool = false) async throws(EndpointError) -> [QueueInfo] {
         var queues = try await withStatistics(ids)
         let broker = try await endpoint.capabilities()
         guard broker.has(.delayedStatistics) else { return queues }
         try await updateCounts(of: &queues)
         guard needsCurrentCounts else { return queues }
 
-        let lengths = await counter?.lengths(of: queues.map(\.id), at: endpoint) ?? [:]
-        // Without AMQP, only the next report of a quorum queue can show that it is still empty.
-        let hasDoubtfulZero = queues.contains { lengths[$0.id] == nil && $0.type == .quorum && $0.messages == 0 }
+        // No other connection may ask an exclusive queue.
+        let sharedQueues = queues.filter { $0.exclusive != true }.map(\.id)
+        var lengths = await counter?.lengths(of: sharedQueues, at: endpoint) ?? [:]
+        // Where AMQP cannot tell, only the next report of a quorum queue can show that it is still empty.
+        let hasDoubtfulZero = queues.contains { queue in
+            guard queue.type == .quorum, queue.messages == 0 else { return false }
+            return lengths[queue.id].map { countsUnacked && $0.consumers > 0 && $0.ready == 0 } ?? true
+        }
         if hasDoubtfulZero {
             do { try await Task.sleep(for: broker.statisticsInterval + Self.reportMargin) } catch { throw .cancelled }
             try await updateCounts(of: &queues)
+            lengths = await counter?.lengths(of: sharedQueues, at: endpoint) ?? [:]
         }
         for index in queues.indices {
             if let length = lengths[queues[index].id] { queues[index].updateCounts(from: length) }

@@ -41,7 +41,7 @@ extension ChangeOrder {
         ChangeOrder(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "vhost", title: name),
             target: ObjectID(vhost: "", name: name), operations: [.deleteVhost(name)],
-            readBlastRadius: { source, _ throws(EndpointError) in try await .deleting(vhost: name, source.endpoint) },
+            readBlastRadius: { source, _ throws(EndpointError) in try await .deleting(vhost: name, source) },
             perform: { clients throws(EndpointError) in
                 try await clients.endpoint.deleteVhost(name: name)
                 return .accepted
@@ -53,9 +53,10 @@ extension ChangeOrder {
 extension BlastRadius {
     /// What deleting a vhost would remove. The objects are counted from the definitions, because those can be read even
     /// for a vhost in which the user has no permission.
-    fileprivate static func deleting(vhost name: String, _ endpoint: any Inspecting) async throws(EndpointError)
+    fileprivate static func deleting(vhost name: String, _ source: PlanSource) async throws(EndpointError)
         -> BlastRadius
     {
+        let endpoint = source.endpoint
         guard let vhost = try await ListedVhost.read(endpoint).first(where: { $0.info.name.exact == name.exact }) else {
             throw .notFound("vhost '\(name)'")
         }
@@ -63,17 +64,18 @@ extension BlastRadius {
         let definitions = try await endpoint.configuring.definitions(vhost: name)
         let connectionCount = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
         // Definitions leave out exclusive queues, so list the queues instead if the user has permission to.
-        let lacksPermission = vhost.info.isClosed
-        let queueCount =
-            lacksPermission ? definitions.queues?.count ?? 0 : try await endpoint.everyQueue(vhost: name).count
+        let queues =
+            vhost.info.isClosed ? nil : try await source.queues(try await endpoint.everyQueue(vhost: name).map(\.id))
+        let queueCount = queues?.count ?? definitions.queues?.count ?? 0
         let exchangeCount = (definitions.exchanges ?? []).count { !$0.isReserved }
         let settingCount = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)
         let users = (vhost.permissions ?? []).map(\.user)
-        // If the broker reports no message count, the count is known only for a vhost without queues.
-        let messages = vhost.info.messages ?? (queueCount == 0 ? 0 : nil)
+        // The vhost's own total is the older figure.
+        let counts = queues?.compactMap(\.messages) ?? []
+        let messages = counts.count == queueCount ? counts.saturatedSum : vhost.info.messages
         let messagesText = messages.map { $0.counting("message") } ?? "an unknown number of messages"
         let exchangesText = exchangeCount.counting("exchange")
-        return BlastRadius(lostMessages: messages, needsTypedName: true) { age in
+        var radius = BlastRadius(lostMessages: messages, needsTypedName: true) { age in
             [
                 "\(queueCount.counting("queue")) with \(messagesText) "
                     + "will be deleted (\(age)).",
@@ -83,6 +85,8 @@ extension BlastRadius {
                 "This cannot be undone.",
             ]
         }
+        radius.ownConsequences[.deletedQueues] = .init(objects: Set(queues?.map(\.name) ?? []))
+        return radius
     }
 }
 

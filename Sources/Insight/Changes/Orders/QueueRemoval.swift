@@ -29,7 +29,7 @@ struct QueueRemoval: Sendable {
     /// The plan for a single queue.
     /// - Throws: `notFound` if the queue does not exist, and `notBegun` if it cannot be purged or deleted.
     @Sendable func readOne(_ source: PlanSource, _ effects: SideEffects) async throws(EndpointError) -> BlastRadius {
-        guard let queue = try await source.queues(ids).first else {
+        guard let queue = try await source.queues(ids, countsUnacked: isDeletion).first else {
             throw .notFound("queue '\(ids[0].name)' in vhost '\(ids[0].vhost)'")
         }
         if isDeletion {
@@ -43,8 +43,10 @@ struct QueueRemoval: Sendable {
 
     /// The plan for marked queues. One that cannot be changed does not stop the others.
     func readGroup(_ source: PlanSource, _ effects: SideEffects) async throws(EndpointError) -> BlastRadius {
-        let queues = try await source.queues(ids)
-        var radius = try await radius(of: queues, effects, at: source)
+        let queues = try await source.queues(ids, countsUnacked: isDeletion)
+        let changedQueues = queues.filter { obstacleToCopy(of: $0) == nil }
+        var radius = try await radius(of: changedQueues, effects, at: source)
+        for queue in changedQueues { radius.ownConsequences[.change(queue.id)] = .init() }
         radius.allowsOptions = false
         let namesVhosts = ids.map(\.vhost).distinctNames.count > 1
         let queuesByID = Dictionary(queues.map { ($0.id, $0) }) { $1 }
@@ -228,7 +230,8 @@ extension BlastRadius {
         }
         for queue in queues {
             radius.undos[queue.id] = .declaring(queue, bindings: effects.bindings, exchanges: effects.exchanges)
-            if loss(of: queue) != 0 {
+            // A queue with consumers is empty only for moments, so its messages count as growth, which asks only once.
+            if loss(of: queue) != 0 || queue.consumers ?? 0 > 0 {
                 radius.ownConsequences[.deletionOfMessages(queue.id)] = .init(messages: loss(of: queue))
             }
             if queue.consumers != 0 { radius.ownConsequences[.cancellationOfConsumers(queue.id)] = .init() }

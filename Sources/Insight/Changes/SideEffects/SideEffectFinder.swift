@@ -389,7 +389,9 @@ struct SideEffectFinder {
                 type: queue.type, arguments: queue.arguments, policy: new.definition, on: broker.traits)
             try compareLosses(of: queue, from: oldRules, to: rules)
             let expiresSooner = rules.messageTTL ?? .max < oldRules.messageTTL ?? .max
-            if expiresSooner, queue.messages ?? 0 > 0, broker.has(.expiryIsSetOnArrival) {
+            if expiresSooner, broker.has(.expiryIsSetOnArrival),
+                try topology.queueWithStatistics(queue.id)?.messages ?? 0 > 0
+            {
                 warn(.backlogKeepsExpiry, of: queue.name)
             }
             if oldRules.keepsDeadLetters { try followWaitingDeadLetters(of: queue.id, from: oldRules, to: rules) }

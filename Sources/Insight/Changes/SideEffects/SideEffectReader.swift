@@ -72,9 +72,13 @@ struct SideEffectReader {
     private func addPlans(ofConversions conversions: [TopologyExcerpt.Conversion], to effects: inout SideEffects)
         throws(EndpointError)
     {
+        for conversion in conversions {
+            guard case .success(let plan) = conversion.plan, !plan.warnings.isEmpty else { continue }
+            effects.planWarningsByQueue[conversion.queue] = plan.lastingWarnings
+        }
         if conversions.count == 1 {
             let plan = try conversions[0].plan.get()
-            effects.addWarnings(plan.warnings, ofPlanFor: conversions[0].queue)
+            effects.planWarnings += plan.warnings
             effects.planDetails += plan.details
             effects.conversionStage = plan.stage
             return
@@ -85,7 +89,7 @@ struct SideEffectReader {
             case .success(let plan):
                 // The first line of a plan is only its summary.
                 linesByQueue.append((conversion.queue, Array(plan.lines.dropFirst())))
-                if !plan.warnings.isEmpty { effects.planWarningsByQueue[conversion.queue] = plan.warnings }
+
             case .failure(let error):
                 linesByQueue.append((conversion.queue, ["It cannot be converted: \(error.reason)."]))
             }

@@ -140,7 +140,12 @@ package struct SideEffects: Hashable, Sendable {
     package static func read(_ changes: [BrokerOperation], at endpoint: any Inspecting) async throws(EndpointError)
         -> SideEffects
     {
-        var reader = SideEffectReader(endpoint: endpoint)
+        try await read(changes, from: PlanSource(endpoint))
+    }
+
+    static func read(_ changes: [BrokerOperation], from source: PlanSource) async throws(EndpointError) -> SideEffects {
+        var reader = SideEffectReader(endpoint: source.endpoint)
+        reader.topology.counts = source
         return try await reader.effects(of: changes)
     }
 

@@ -38,6 +38,9 @@ struct TopologyExcerpt: Sendable {
     /// each costs a request.
     private static let maxOwnerReads = 40
 
+    /// Where single queues get their counts from, if those of the management API are not recent enough.
+    var counts: PlanSource?
+
     /// The connection that owns each exclusive queue; nil if the broker does not report it.
     private var owners: [QueueID: String?] = [:]
     /// Single queues without their statistics; nil for a queue that does not exist.
@@ -356,10 +359,9 @@ struct TopologyExcerpt: Sendable {
         case .statistics(let id) where id.isAddressable && measuredQueues.count < Self.maxSingleReads:
             try await requestStatistics(of: id, at: endpoint)
         case .owner(let id):
-            let queue = try await endpoint.existingQueue(id)
-            owners[id] = .some(queue?.owner?.name)
             // The same response has the statistics, so keep them too.
-            measuredQueues[id] = .some(queue)
+            try await requestStatistics(of: id, at: endpoint)
+            owners[id] = .some(measuredQueues[id]??.owner?.name)
         case .settings(let id): try await read(.queues(id.vhost), at: endpoint)
         case .statistics(let id):
             try await requestAllStatistics(in: id.vhost, at: endpoint)
@@ -400,9 +402,7 @@ struct TopologyExcerpt: Sendable {
 
     /// Reads one queue with its statistics, and then corrects its message counts from a more recent list.
     private mutating func requestStatistics(of id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) {
-        measuredQueues[id] = .some(try await endpoint.existingQueue(id))
-        let request = QueuePageRequest(nameFilter: id.name, vhost: id.vhost, withStatistics: false)
-        updateCounts(from: try await endpoint.queues(request).items)
+        measuredQueues[id] = .some(try await (counts ?? PlanSource(endpoint)).queues([id]).first)
     }
 
     /// Reads every queue of a vhost with its statistics, and then corrects their message counts from a more recent

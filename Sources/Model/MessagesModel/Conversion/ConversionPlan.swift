@@ -138,8 +138,13 @@ package struct ConversionPlan: Sendable {
         guard stage == .notBegun, let clients = try await QueueClients.read(names.queue, at: endpoint).summary else {
             return
         }
-        warnings.insert("Stop its clients first; Warren closes none of them: \(clients).", at: 0)
+        warnings.insert("\(Self.stopClients): \(clients).", at: 0)
     }
+
+    private static let stopClients = "Stop its clients first; Warren closes none of them"
+
+    /// The warnings without the list of clients, which gets shorter as the user stops them.
+    package var lastingWarnings: [String] { warnings.map { $0.hasPrefix(Self.stopClients) ? Self.stopClients : $0 } }
 
     /// Plans the conversion of one queue, from the topology and the policies of its vhost.
     /// - Throws: `notFound` if the queue does not exist, and `notBegun` with the reason if it cannot be converted.

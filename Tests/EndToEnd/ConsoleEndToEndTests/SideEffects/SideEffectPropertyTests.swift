@@ -321,7 +321,10 @@ private struct TopologyRun {
             ? .deleteQueue(id(queue), ifEmpty: false, ifUnused: false, copy: copy) : .purgeQueue(id(queue), copy: copy)
         let consoleOrder = try #require(offer.options.last).toggled()
         let before = expected
-        guard let (result, radius) = try await change(consoleOrder), case .moved(let tally, let order) = result else {
+        // A deletion with a copy is refused while the queue has a consumer.
+        guard let (result, radius) = try await change(consoleOrder, mayFail: deletes),
+            case .moved(let tally, let order) = result
+        else {
             return
         }
         history.append(tally.summary(for: order))

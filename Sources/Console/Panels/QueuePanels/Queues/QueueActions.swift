@@ -42,7 +42,6 @@ extension Action {
         footerRank: 4,
         naming: .target,
         run: { $0.askToChangeQueues(.delete, deleteChecks) })
-
 }
 
 /// The two actions that destroy a queue's messages.
@@ -59,7 +58,6 @@ private enum QueueChange: String {
     func consoleOrder(keeping copy: QueueCopy) -> ConsoleOrder {
         consoleOrder(copy.queue).keeping(copy)
     }
-
 }
 
 extension PanelContext {
@@ -86,5 +84,4 @@ extension PanelContext {
         guard copies.count == queues.count else { return order }
         return order.offeringCopies(by: .all(copies.map(change.consoleOrder(keeping:))))
     }
-
 }
