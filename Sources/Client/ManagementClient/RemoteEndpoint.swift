@@ -24,6 +24,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
     package let address: String
     let transport: HTTPTransport
     let scraper: MetricsScraper
+    /// Reads `/metrics`. It is separate, so that a slow answer there does not make `scraper` skip the node.
+    let countersScraper: MetricsScraper
     let figureSource = FigureSource()
     let links: NodeLinks
     let recent = Mutex(Recent())
@@ -60,6 +62,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         transport = HTTPTransport(
             url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
         scraper = MetricsScraper(metrics, management: url, tls: tls, proxies: proxies, obstacle: obstacle)
+        countersScraper = MetricsScraper(metrics, management: url, tls: tls, proxies: proxies, obstacle: obstacle)
         links = NodeLinks(url, credentials: credentials, tls: tls, proxy: proxy, proxies: proxies, obstacle: obstacle)
     }
 
@@ -71,6 +74,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// Ends all requests and closes the connections. The endpoint cannot be used afterwards.
     package func shutdown() async {
         scraper.close()
+        countersScraper.close()
         links.close()
         transport.shutdown()
     }

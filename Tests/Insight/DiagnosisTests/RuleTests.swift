@@ -424,6 +424,15 @@ private let clients: [Situation] = [
     Situation("a person mistypes a password") {
         $0.readings = [.logins([RefusedLogins(node: "mq-1", protocol: "http", count: min($1 / 10, 3))])]
     },
+    Situation("a publisher's exchange was deleted", "warning missing-exchange broker", saying: "are refused, 2") {
+        $0.readings = [.nodeCounters([NodeCounters(refused: $1 * 2)])]
+    },
+    Situation("a publisher starts before its exchange is declared") {
+        $0.readings = [.nodeCounters([NodeCounters(published: ["shop": $1 * 2], refused: min($1 / 10, 4))])]
+    },
+    Situation("a publisher opens a channel for each message") {
+        $0.readings = [.nodeCounters([NodeCounters(published: ["shop": $1 * 50], closed: $1 * 50)])]
+    },
     Situation("a publisher stays in flow", "warning publisher-held-back import", saying: "flow control") {
         $0.channel("import", ["publish": $1 * 9_000], more: ["state": "flow"])
     },

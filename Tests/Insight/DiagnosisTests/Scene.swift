@@ -241,7 +241,7 @@ extension DetailRequest {
     fileprivate var isForPast: Bool {
         switch self {
         case .queue, .channelPast, .vhostPast, .nodePast: true
-        case .channel, .links, .userConnections, .channelCount, .writeAheadLog: false
+        case .channel, .links, .userConnections, .channelCount, .writeAheadLog, .nodeCounters: false
         }
     }
 }

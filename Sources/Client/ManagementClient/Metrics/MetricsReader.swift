@@ -13,7 +13,9 @@ struct MetricsReader {
     /// The maximum length of a line, in bytes. This leaves room for four names of 255 bytes that are all escaped.
     private static let maxLineLength = 4_096
     private static let indexByName = Dictionary(uniqueKeysWithValues: Series.all.enumerated().map { ($1.name, $0) })
+    private static let dropMetrics = DropCause.allCases.map { (name: $0.metricName, cause: $0) }
 
+    /// Without any family, the reader is for the ``NodeTotals`` in `/metrics`.
     let families: [Series.Family]
     /// What has been read so far.
     private(set) var metrics = NodeMetrics()
@@ -36,6 +38,8 @@ struct MetricsReader {
         self.vhosts = vhosts
         self.hasEscapes = hasEscapes
     }
+
+    var readsTotals: Bool { families.isEmpty }
 
     /// Why a complete reply cannot be used; nil if it can.
     var problem: String? {
@@ -72,6 +76,7 @@ struct MetricsReader {
             metrics.node = Labels(labels)?.node?.text
             return
         }
+        if readsTotals { return readTotal(line) }
         let lavinMQText = line.after("lavinmq_detailed_")
         guard let text = lavinMQText ?? line.after("rabbitmq_detailed_"),
             let nameEnd = text.firstPosition(of: "{") ?? text.firstPosition(of: " "),
@@ -86,6 +91,29 @@ struct MetricsReader {
             return
         }
         record(series, labels)
+    }
+
+    /// Records a line of `/metrics` if it belongs to the ``NodeTotals``.
+    private mutating func readTotal(_ line: Bytes) {
+        guard let text = line.after("rabbitmq_"),
+            let nameEnd = text.firstPosition(of: "{") ?? text.firstPosition(of: " ")
+        else { return }
+        let name = Value(bytes: text.before(nameEnd))
+        let rest = text.from(nameEnd)
+        if name.equals("erlang_uptime_seconds") {
+            let seconds = Double(String(decoding: rest.dropFirst(), as: UTF8.self))
+            metrics.totals.uptime = seconds.flatMap { Int(exactly: ($0 * 1_000).rounded()) }
+        } else if let counter = NodeTotals.Counter.allCases.first(where: { name.equals($0.rawValue) }) {
+            guard let labels = parse(rest, isLavinMQ: false), labels.protocol?.equals("amqp091") != false else {
+                return
+            }
+            metrics.totals.counters[counter] = labels.count
+        } else if let cause = Self.dropMetrics.first(where: { name.equals($0.name) })?.cause {
+            guard let labels = parse(rest, isLavinMQ: false), labels.strategy?.equals("disabled") == true,
+                let count = labels.count
+            else { return }
+            metrics.totals.drops[cause, default: 0] &+= count
+        }
     }
 
     private mutating func indexOfSeries(named name: Value) -> Int? {
@@ -184,7 +212,7 @@ private struct Value {
 
 /// One parsed line of Prometheus metrics: its value, and those of its labels that ``MetricsReader`` uses.
 private struct Labels {
-    var vhost, queue, exchange, channel, type, membership, node, raftSystem: Value?
+    var vhost, queue, exchange, channel, type, membership, node, raftSystem, `protocol`, strategy: Value?
     /// The line's value; nil unless it is a whole number that is not negative.
     var size: Int?
 
@@ -233,6 +261,10 @@ private struct Labels {
                 node = value
             } else if rest.after("ra_system=") != nil {
                 raftSystem = value
+            } else if rest.after("protocol=") != nil {
+                `protocol` = value
+            } else if rest.after("dead_letter_strategy=") != nil {
+                strategy = value
             }
             // Skip the value and its closing quotation mark.
             rest = afterQuote.from(value.bytes.count + 1)

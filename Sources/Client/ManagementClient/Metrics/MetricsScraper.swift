@@ -235,8 +235,8 @@ final class MetricsScraper: Sendable {
         let sink = Sink(reader)
         var parameters = reader.families.map { "family=" + $0.rawValue }
         if let vhost { parameters.append("vhost=" + vhost.percentEncoded) }
-        var request = HTTPTransport.Request(
-            method: .GET, path: "/metrics/detailed?" + parameters.joined(separator: "&"), resource: "the metrics")
+        let path = reader.readsTotals ? "/metrics" : "/metrics/detailed?" + parameters.joined(separator: "&")
+        var request = HTTPTransport.Request(method: .GET, path: path, resource: "the metrics")
         request.sink = { piece in
             sink.reader.withLock { reader in
                 piece.withUnsafeReadableBytes { bytes in reader.read(bytes) }

@@ -20,6 +20,8 @@ struct NodeMetrics: Sendable {
     /// Nil on LavinMQ, which does not name itself.
     var node: String?
     var replyTime = Duration.zero
+    /// Empty unless `/metrics` was read.
+    var totals = NodeTotals()
     var rows: [Subject] = []
     /// The types of the queues, by their row.
     var queueTypes: [QueueType?] = []

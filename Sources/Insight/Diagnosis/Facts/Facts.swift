@@ -181,7 +181,7 @@ final class Facts {
     // MARK: Clients
 
     /// The requests about individual clients, vhosts and nodes that the rules need, including those not yet due.
-    lazy var clientQuestions = DetailRequest.aboutClients(self)
+    lazy var clientQuestions = DetailRequest.aboutClients(self) + DetailRequest.nodeCountersQuestions(self)
 
     /// Sorted by name.
     func channels(in vhost: String) -> [Observations.Tracked<ChannelInfo>] {

@@ -154,6 +154,7 @@ extension Problem {
         case workWaits = "work-waits"
         case messagesDisappear = "messages-disappear"
         case unroutable
+        case missingExchange = "missing-exchange"
         case publisherHeldBack = "publisher-held-back"
         case unconfirmed
         case loginsRefused = "logins-refused"
@@ -212,6 +213,7 @@ extension Problem {
             case .workWaits: WorkWaits.self
             case .messagesDisappear: MessagesDisappear.self
             case .unroutable: Unroutable.self
+            case .missingExchange: MissingExchange.self
             case .publisherHeldBack: PublisherHeldBack.self
             case .unconfirmed: Unconfirmed.self
             case .loginsRefused: LoginsRefused.self

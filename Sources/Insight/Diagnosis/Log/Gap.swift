@@ -71,6 +71,8 @@ package enum Gap: Hashable, Sendable, Codable {
     case deliveriesNotCounted(Queues)
     /// These queues may drop messages, but a node has just left or joined, so their counters cannot prove a loss yet.
     case countersUnsettled(Queues)
+    /// There are signs that publishes reach no exchange, but the broker's counters cannot prove it.
+    case publishesUnaccounted(reason: String)
     /// The default exchange counts messages as dropped that may be direct replies.
     case directReplies(vhosts: [String])
     /// The destinations of these running shovels are unknown, because the user may not read the shovels' definitions.
@@ -164,6 +166,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .suspectsUnread(let queues), .observedBriefly(let queues, nil): queues.countText
         case .undecided(let objects): objects.map { "\($0.type.rawValue) \($0.title)" }.listed
         case .deliveriesNotCounted(let queues), .countersUnsettled(let queues): "losses in \(queues.countText)"
+        case .publishesUnaccounted: "whether all publishes reach an exchange"
         case .directReplies: "unroutable messages of the default exchange"
         case .shovelTargetsUnknown(let ids):
             (ids.count == 1 ? "the target of shovel " : "the targets of shovels ") + ids.map(\.name).listed
@@ -185,6 +188,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .linksUnknown: "the broker is waiting for an unidentified node"
         case .statisticsOff: "the broker's message statistics are switched off or failing"
         case .closedVhosts: "the user has no permission there"
+        case .publishesUnaccounted(let reason): reason
         case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
         case .shovelTargetsUnknown: "the definition of a shovel requires the policymaker tag"
         case .otherUsersClients, .otherVhosts, .nodesHidden: "the user lacks the monitoring tag"
@@ -220,6 +224,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .waitUnknown(let ids):
             let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
             return idsInVhost.isEmpty ? nil : .waitUnknown(idsInVhost)
+        case .publishesUnaccounted: return self
         case .otherVhosts: return nil
         case .depthsUnknown(let queues): return queues[vhost].map { .depthsUnknown([vhost: $0]) }
         case .progressUnknown(let queues): return queues[vhost].map { .progressUnknown([vhost: $0]) }
@@ -376,6 +381,7 @@ package enum Gap: Hashable, Sendable, Codable {
         if !uncountedQueues.isEmpty { gaps.append(.deliveriesNotCounted(Queues(uncountedQueues.map(\.id)))) }
         let shovels = observed.shovels.filter(\.value.hidesItsTarget).keys.sorted()
         if !shovels.isEmpty { gaps.append(.shovelTargetsUnknown(shovels)) }
+        if let gap = MissingExchange.gap(facts) { gaps.append(gap) }
         if !facts.vhostsWithReplies.isEmpty {
             gaps.append(.directReplies(vhosts: facts.vhostsWithReplies.map(\.wrappedValue).sorted()))
         }

@@ -18,6 +18,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     case channelCount(connection: String)
     /// The links of an AMQP 1.0 connection.
     case links(connection: String)
+    /// The counters of all nodes, from their Prometheus metrics.
+    case nodeCounters
 
     /// A queue that is worth reading by itself.
     struct Suspect {
@@ -57,7 +59,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     package var isRepeated: Bool {
         switch self {
         case .queue, .channelPast, .vhostPast, .nodePast: false
-        case .channel, .userConnections, .channelCount, .links, .writeAheadLog: true
+        case .channel, .userConnections, .channelCount, .links, .writeAheadLog, .nodeCounters: true
         }
     }
 

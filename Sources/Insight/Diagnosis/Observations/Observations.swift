@@ -66,6 +66,9 @@ struct Observations: Sendable {
     /// The nodes that have an alarm, for a user who may not list the nodes.
     private(set) var alarmed: [NodeReport] = []
     private(set) var resources: [String: NodeRecord] = [:]
+    private(set) var nodeCountsRecord = NodeCountsRecord()
+    /// What the nodes themselves have counted; nil without usable metrics of all running nodes.
+    var nodeCounts: NodeCounts? { nodeCountsRecord.counts }
     /// The count of refused logins for each node and protocol.
     private(set) var refusedLogins: [[String]: (info: RefusedLogins, count: Timeline<Int>)] = [:]
     /// The followers of a single leader: how many are connected, the most that were, and since when some are missing.
@@ -204,6 +207,7 @@ struct Observations: Sendable {
         case .userConnections(let user, let list): turnover[user.exact, default: Turnover()].record(list, at: now)
         case .channelCount(let name, let count): connections[name]?.record(channelCount: Self.clamped(count), at: now)
         case .links(let name, let links): record(links, ofConnection: name, at: now)
+        case .nodeCounters(let list): nodeCountsRecord.record(list, of: nodes, at: now)
         case .unanswered(let request): record(unanswered: request, at: now)
         }
     }
@@ -214,6 +218,7 @@ struct Observations: Sendable {
             if earlier.lacksFigures || earlier.counterSource != overview.counterSource { forgetCounters() }
         }
         self.overview = overview
+        nodeCountsRecord.record(overview, at: now)
         identity.record(
             overview, queues, nodes: nodes, uptime: overview.node.flatMap { resources[$0]?.latest.uptime }, at: now)
         if let created = overview.connectionsCreated {
@@ -256,6 +261,7 @@ struct Observations: Sendable {
         case .userConnections(let user): turnover[user.exact, default: Turnover()].record([], at: now)
         case .channelCount(let name): connections[name]?.isCountRefused = true
         case .links(let name): connections[name]?.askedAt = now
+        case .nodeCounters: nodeCountsRecord.record([], of: nodes, at: now)
         }
     }
 

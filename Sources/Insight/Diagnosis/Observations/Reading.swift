@@ -54,6 +54,8 @@ package enum Reading: Sendable, Codable {
     case userConnections(String, [ConnectionInfo])
     case channelCount(connection: String, Int)
     case links(connection: String, [Link])
+    /// The answer to ``DetailRequest/nodeCounters``, without the nodes that provide none.
+    case nodeCounters([NodeCounters])
     /// The broker refused a request, or its object is gone.
     case unanswered(DetailRequest)
     /// A request for a single object has failed, although the object may exist.
@@ -82,7 +84,8 @@ package enum Reading: Sendable, Codable {
         case .logins: .logins
         case .certificates: .certificates
         case .broker, .contact, .failed, .queue, .channel, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
-            .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .rationed, .detailFailed:
+            .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .rationed, .detailFailed,
+            .nodeCounters:
             nil
         }
     }

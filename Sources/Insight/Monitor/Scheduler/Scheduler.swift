@@ -1,3 +1,4 @@
+import WarrenDiagnosis
 import WarrenManagementModel
 
 /// Decides which query to send when. It has no clock and no sockets: the time is an argument, and ``PollingClient``
@@ -168,7 +169,8 @@ struct Scheduler: Sendable {
         // The hard limit counts every request in flight, whereas the link's limit leaves out those that hang.
         let hardLimit = LinkEstimate.concurrencyRange.upperBound
         guard inFlight.count + otherRequests < hardLimit else { return false }
-        let activeRequests = inFlight.count { now < hangsAt($0) }
+        // The nodes' counters come from another port, so a firewall there must not hold up the management API.
+        let activeRequests = inFlight.count { now < hangsAt($0) && $0.query != .object(.nodeCounters) }
         return activeRequests < link.concurrency
     }
 

@@ -89,9 +89,10 @@ extension Source {
 }
 
 extension DetailRequest {
-    /// Reads the object for the diagnosis. Brokers other than RabbitMQ can only be asked for a queue, without its past
-    /// samples. Any other request to them yields `unanswered`.
+    /// Reads the object for the diagnosis. Brokers other than RabbitMQ can only be asked for their nodes' counters, and
+    /// for a queue without its past samples. Any other request to them yields `unanswered`.
     func read(at endpoint: any Inspecting) async throws(EndpointError) -> Reading {
+        if self == .nodeCounters { return .nodeCounters(await (endpoint as? any NodeCounting)?.nodeCounters() ?? []) }
         if try await endpoint.capabilities().has(.keptCounters), let rabbitMQ = endpoint as? any Surveying,
             let reading = try await read(atRabbitMQ: rabbitMQ, endpoint)
         {
@@ -120,6 +121,7 @@ extension DetailRequest {
         case .userConnections(let user): return .userConnections(user, try await rabbitMQ.connections(ofUser: user))
         case .channelCount(let name):
             return try await rabbitMQ.channelCount(ofConnection: name).map { .channelCount(connection: name, $0) }
+        case .nodeCounters: return nil
         case .links(let name): return .links(connection: name, Link.all(in: try await endpoint.sessions(of: name)))
         }
     }

@@ -231,7 +231,7 @@ struct Survey: Sendable {
         aftermath.record(reading, at: now / .seconds(1))
         switch reading {
         // After the early phase, these routine readings can wait for the next regular evaluation.
-        case .overview, .resources, .logins, .userConnections, .channel, .channelCount, .links:
+        case .overview, .resources, .logins, .userConnections, .channel, .channelCount, .links, .nodeCounters:
             if isEarly(at: now) { needsEvaluation = true }
         default: needsEvaluation = true
         }

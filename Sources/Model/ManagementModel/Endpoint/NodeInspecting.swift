@@ -68,6 +68,11 @@ package struct NodeFigures: Sendable {
     package var publishedWithConfirm = 0
     /// Copies of messages that the node has routed to queues since it started.
     package var routed = 0
+    /// The publishes that were refused before they reached an exchange, since the node started.
+    package var refusedPublishes = 0
+    /// The messages that classic and quorum queues have dropped since the node started; see ``NodeCounters/drops``.
+    package var classicDrops: [DropCause: Int] = [:]
+    package var quorumDrops: [DropCause: Int] = [:]
     /// The queues that live on the node, or that it leads.
     package var queues: [Queue] = []
     /// The node's members of quorum queues, including followers.

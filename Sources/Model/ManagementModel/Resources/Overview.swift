@@ -38,6 +38,8 @@ package struct Overview: Hashable, Sendable, Codable {
         get { churn?.connectionsCreated }
         set { churn = Churn(connectionsCreated: newValue) }
     }
+    /// How many channels were closed since the nodes started, and how many per second.
+    package var channelsClosed: Measured? { churn?.channelsClosed }
     private var churn: Churn?
     package var listeners: [Listener]
 
@@ -74,16 +76,20 @@ package struct Overview: Hashable, Sendable, Codable {
     /// The part of `churn_rates` that Warren uses. That object counts how often things are created and closed.
     private struct Churn: Hashable, Sendable, Codable {
         let connectionsCreated: Measured?
+        private(set) var channelsClosed: Measured?
 
         init(connectionsCreated: Measured?) { self.connectionsCreated = connectionsCreated }
 
         init(from decoder: any Decoder) throws {
-            connectionsCreated = try decoder.container(keyedBy: FieldName.self).measured("connection_created")
+            let container = try decoder.container(keyedBy: FieldName.self)
+            connectionsCreated = container.measured("connection_created")
+            channelsClosed = container.measured("channel_closed")
         }
 
         func encode(to encoder: any Encoder) throws {
             var container = encoder.container(keyedBy: FieldName.self)
             try container.encode(connectionsCreated, "connection_created")
+            try container.encode(channelsClosed, "channel_closed")
         }
     }
 

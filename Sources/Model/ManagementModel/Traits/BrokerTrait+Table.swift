@@ -255,6 +255,14 @@ extension BrokerTrait {
     /// - Source: measured on RabbitMQ 3.13.7, 4.0.5 and 4.3.6
     package static let metricsByQueue = BrokerTrait(rabbitMQ: .since(4, 0))
 
+    /// Each node counts the messages that it has received, and those that its queues have dropped (``NodeCounters``).
+    /// - Source: measured on RabbitMQ 3.10.8, 3.13.7 and 4.3.6
+    package static let nodeCounters = BrokerTrait(rabbitMQ: .since(3, 10), warren: .all)
+
+    /// The sums in its metrics include the channels that have closed, and count a transaction only at its commit.
+    /// - Source: docs/broker/api.md
+    package static let metricsKeepClosedChannels = BrokerTrait(warren: .all)
+
     /// It builds a whole list for each of its pages, so that a page costs it nearly as much as all of them.
     /// - Source: measured on RabbitMQ 4.3.6 with 5,000 channels
     package static let buildsWholeLists = BrokerTrait(rabbitMQ: .all)
