@@ -127,6 +127,63 @@ struct MetricsTests {
         try await broker.stop()
     }
 
+    @Test(
+        "each drop counts once in a cluster, by its cause, unless it is dead-lettered",
+        arguments: ["classic", "quorum"])
+    func drops(type: String) async throws {
+        let cluster = try await RunningCluster.start(ClusterOptions())
+        let endpoint = cluster.endpoint
+        func fill(_ name: String, _ count: Int, _ arguments: [String: JSONValue] = [:]) async throws {
+            let settings = QueueSettings(type: QueueType(rawValue: type), arguments: arguments)
+            try await endpoint.declareQueue(vhost: "/", name: name, settings: settings)
+            for _ in 0..<count {
+                _ = try await endpoint.publish(
+                    OutgoingMessage(routingKey: name, payload: [1]), vhost: "/", exchange: "")
+            }
+        }
+        try await fill("dead-lettered", 7, ["x-max-length": 1, "x-dead-letter-exchange": "amq.fanout"])
+        try await fill("short", 4, ["x-max-length": 1])
+        try await fill("expiring", 2, ["x-message-ttl": 1])
+        try await fill("without exchange", 3, ["x-message-ttl": 1, "x-dead-letter-exchange": "gone"])
+        try await fill("rejected", 1)
+        _ = try await endpoint.getMessages(vhost: "/", queue: "rejected", count: 1, mode: .rejectRemove, truncate: nil)
+        let expected: [DropCause: Int] = [.expired: 5, .overflowed: 3, .rejected: 1, .deliveryLimit: 0]
+        try await eventually("the drops") {
+            let nodes = await endpoint.nodeCounters()
+            return nodes.reduce(into: [:]) { $0.merge($1.drops, uniquingKeysWith: +) } == expected ? true : nil
+        }
+        let name = "rabbitmq_global_messages_dead_lettered_maxlen_total"
+        let values = try await scrape(endpoint, "/metrics")
+        #expect(values[name + #"{queue_type="rabbit_\#(type)_queue",dead_letter_strategy="disabled"}"#] == 3)
+        try await cluster.stop()
+    }
+
+    @Test("a publish to a missing exchange counts as received, and a vhost keeps the counts of closed channels")
+    func lostPublishes() async throws {
+        let broker = try await RunningBroker.start(port: 0)
+        for exchange in ["gone", "amq.direct", "amq.direct"] {
+            let connection = try await ClientConnection.open(try AMQPURI("amqp://\(try #require(broker.amqpAddress))"))
+            let channel = try await connection.openChannel()
+            channel.onLoop { channel in
+                let template = PublishTemplate(exchange: exchange, routingKey: "typo")
+                [UInt8]().withUnsafeBytes { channel.publish(template, body: $0) }
+            }
+            _ = try? await channel.call(BasicQos(prefetchCount: 1))
+            await connection.close()
+        }
+        try await eventually("the channels to be gone") {
+            await broker.endpoint.nodeCounters().first?.channelsClosed == 3 ? true : nil
+        }
+        let values = try await scrape(broker.endpoint, "/metrics")
+        #expect(values[#"rabbitmq_global_messages_received_total{protocol="amqp091"}"#] == 3)
+        #expect(values["rabbitmq_channel_messages_published_total"] == 2)
+        #expect(await broker.endpoint.nodeCounters().map { $0.received - $0.handled } == [1])
+        let reply = try await ManagementAPI(endpoint: broker.endpoint).reply(to: "GET /api/vhosts/%2F")
+        let stats = try JSONDecoder().decode(VhostInfo.self, from: Data(reply.body)).messageStats
+        #expect(stats?.publish?.value == 2 && stats?.dropUnroutable?.value == 2)
+        try await broker.stop()
+    }
+
     /// Queues declared, created and deleted.
     private func churn(of endpoints: [EmbeddedEndpoint]) async throws -> [Double] {
         var sums = [0.0, 0, 0]

@@ -501,11 +501,13 @@ final class Channel {
         if !isReplaying { dropHeldFrames() }
     }
 
-    /// Marks the channel as ended. Its count of publishes in confirm mode is handed to the node, so that the node's
-    /// total does not fall.
+    /// Marks the channel as ended. Its counts are handed to the node and the vhost, so that their totals do not
+    /// fall.
     private func markEnded() {
         phase = .ended
-        if !connection.isRelay { node.statistics.channelEnded(publishedWithConfirm: confirms.lastPublished) }
+        guard !connection.isRelay else { return }
+        node.statistics.channelEnded(publishedWithConfirm: confirms.lastPublished)
+        connection.virtualHost.endedChannels = connection.virtualHost.endedChannels.plus(counters)
     }
 
     /// Releases the channel's consumers, unacknowledged deliveries and partly received publish. Only a long body that

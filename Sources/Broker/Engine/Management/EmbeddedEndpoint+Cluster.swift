@@ -184,6 +184,7 @@ extension EmbeddedEndpoint {
             vhost.messages = parts.map(\.messages).reduce(nil, sum)
             vhost.messagesReady = parts.map(\.messagesReady).reduce(nil, sum)
             vhost.messagesUnacknowledged = parts.map(\.messagesUnacknowledged).reduce(nil, sum)
+            vhost.messageStats = parts.compactMap(\.messageStats).reduce(MessageStats()) { $0.adding($1) }
             return vhost
         }
     }

@@ -119,9 +119,11 @@ extension EmbeddedEndpoint {
             node.visitQueues(
                 { queue in sums[queue.virtualHost.name, default: QueueSums()].add(queue) },
                 finished: {
+                    let counters = node.countersByVirtualHost
                     reply(
                         node.topology.sortedVirtualHosts.map { host in
-                            Self.info(of: host, sums[host.name] ?? QueueSums())
+                            Self.info(
+                                of: host, sums[host.name] ?? QueueSums(), counters[host.name] ?? MessageCounters())
                         })
                 })
         }
@@ -129,7 +131,7 @@ extension EmbeddedEndpoint {
         return Self.combined(authoritativeList, listsByNode).filter { account?.sees(vhost: $0.name) ?? true }
     }
 
-    private static func info(of host: VirtualHost, _ sum: QueueSums) -> VhostInfo {
+    private static func info(of host: VirtualHost, _ sum: QueueSums, _ counters: MessageCounters) -> VhostInfo {
         var info = VhostInfo(name: host.name)
         let metadata = host.metadata
         info.description = metadata.description
@@ -139,6 +141,7 @@ extension EmbeddedEndpoint {
         info.messagesReady = sum.ready
         info.messagesUnacknowledged = sum.unacked
         info.messages = sum.ready + sum.unacked
+        info.messageStats = host.samples.stats(counters, withPublisher: true)
         return info
     }
 }

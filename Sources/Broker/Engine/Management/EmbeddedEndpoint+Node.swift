@@ -47,7 +47,27 @@ extension EmbeddedEndpoint: NodeInspecting {
     }
 }
 
+extension EmbeddedEndpoint: NodeCounting {
+    /// The counters of all nodes that are running.
+    package func nodeCounters() async -> [NodeCounters] {
+        let answers: [NodeCounters]? = try? await askAll(evenStarting: true) { node, reply in reply(node.counters) }
+        return answers ?? []
+    }
+}
+
 extension Node {
+    fileprivate var counters: NodeCounters {
+        var figures = NodeFigures(overview: overview(QueueSums()), node: nodeInfo())
+        addTotals(to: &figures)
+        var counters = NodeCounters(node: configuration.name)
+        counters.uptime = figures.node.uptime
+        counters.drops = figures.classicDrops.merging(figures.quorumDrops, uniquingKeysWith: +)
+        counters.handled = figures.overview.messageStats.publish?.value ?? 0
+        counters.received = counters.handled + figures.refusedPublishes
+        counters.channelsClosed = figures.channelsOpened - (figures.overview.objectTotals.channels ?? 0)
+        return counters
+    }
+
     /// Adds a queue's metrics if this node hosts or leads the queue. Every member of a quorum queue also adds its Raft
     /// status.
     fileprivate func add(_ queue: Queue, to figures: inout NodeFigures) {

@@ -121,7 +121,18 @@ extension Channel {
         if let cachedRoute = lastRoute, cachedRoute.matches(publish.key, version: node.topology.version) {
             return cachedRoute
         }
-        return try newRoute(publish)
+        do {
+            return try newRoute(publish)
+        } catch {
+            throw countingRefusal(error)
+        }
+    }
+
+    /// Counts a publish that ends with this exception before it has reached an exchange.
+    @inline(never)
+    private func countingRefusal(_ exception: ProtocolException) -> ProtocolException {
+        if !connection.isRelay { node.statistics.publishRefused() }
+        return exception
     }
 
     /// Looks up the route of a publish, and caches it in `lastRoute`.
@@ -191,15 +202,14 @@ extension Channel {
     private func checkSizeAndUserID(_ content: Content) throws(ProtocolException) {
         let scan = content.scan
         if scan.bodySize > Limits.messageBytes {
-            throw ProtocolException(
-                .preconditionFailed,
-                "message size \(scan.bodySize) is larger than configured max size \(Limits.messageBytes)")
+            let text = "message size \(scan.bodySize) is larger than configured max size \(Limits.messageBytes)"
+            throw countingRefusal(ProtocolException(.preconditionFailed, text))
         }
         // Skip the `user_id` check for a message that another node has forwarded, because that node has made it.
         if let user = scan.userID, !connection.isRelay, !user.elementsEqual(connection.user.utf8),
             !connection.rights.impersonates
         {
-            throw .wrongUserID(String(decoding: user, as: UTF8.self), connection.user)
+            throw countingRefusal(.wrongUserID(String(decoding: user, as: UTF8.self), connection.user))
         }
     }
 
@@ -269,7 +279,7 @@ extension Channel {
         assembly = nil
         guard let route = message.route.flatMap(refreshed) else {
             message.abandon(in: node)
-            return fail(.noExchange(message.route?.exchange.name ?? "", connection.virtualHost.name))
+            return fail(countingRefusal(.noExchange(message.route?.exchange.name ?? "", connection.virtualHost.name)))
         }
         let publish = message.publish(on: route)
         if node.topology.isTracing { node.firehose.published(publish, on: self) }

@@ -12,6 +12,9 @@ final class VirtualHost {
     var settings = SettingTable()
     /// Whether `Setting.tracing` is set.
     var isTracing = false
+    /// The message counts of the channels that this node's clients have closed in the vhost.
+    var endedChannels = MessageCounters()
+    var samples = CounterSamples(MessageCounters())
 
     /// Creates a virtual host with the predeclared exchanges (AMQP 0-9-1 §3.1.3).
     init(name: String) {

@@ -125,6 +125,10 @@ private struct Scrape {
         if !isDetailed {
             text.add(MetricFamilies.totals, of: [figures], prefix: prefix) { _ in [:] }
             text.add(MetricFamilies.global, of: [figures], prefix: prefix) { _ in ["protocol": "amqp091"] }
+            let drops = [("rabbit_classic_queue", figures.classicDrops), ("rabbit_quorum_queue", figures.quorumDrops)]
+            text.add(MetricFamilies.drops, of: drops, prefix: prefix) {
+                ["queue_type": $0.queueType, "dead_letter_strategy": "disabled"]
+            }
         }
         addVersionsAndNames(of: figures, to: &text)
         return text

@@ -63,14 +63,25 @@ enum MetricFamilies {
     /// channel closes.
     static let global: [Metric<NodeFigures>] =
         onlyGlobal
-        + messageCounts.map { count in
-            Metric("global_messages_\(count.global)_total", count.help) { count.value($0.overview.messageStats)?.value }
+        + messageCounts.compactMap { count in
+            count.global.map { name in
+                Metric("global_messages_\(name)_total", count.help) { count.value($0.overview.messageStats)?.value }
+            }
         }
+
+    /// The messages that the queues of one type have dropped, by cause. RabbitMQ reports them as dead letters whose
+    /// strategy is "disabled".
+    static let drops: [Metric<(queueType: String, counts: [DropCause: Int])>] = DropCause.allCases.map { cause in
+        Metric(cause.metricName, "Messages dropped without a dead-letter exchange") { $0.counts[cause] }
+    }
 
     /// The global metrics that have no per-channel counterpart in `messageCounts`.
     private static let onlyGlobal: [Metric<NodeFigures>] = [
         Metric("global_consumers", "Consumers of the node's clients", consumers),
         Metric("global_publishers", "Open channels that have published") { $0.publishers },
+        Metric("global_messages_received_total", "Messages published, including refused ones") { figures in
+            figures.overview.messageStats.publish.map { $0.value + figures.refusedPublishes }
+        },
         Metric("global_messages_received_confirm_total", "Messages published in confirm mode") {
             $0.publishedWithConfirm
         },
@@ -179,12 +190,13 @@ enum MetricFamilies {
     /// A message counter, with its name as a per-channel metric and its name as a global metric.
     private struct Count: Sendable {
         let channel: String
-        let global: String
+        /// Nil if the global metric counts something else.
+        let global: String?
         let help: String
         let value: @Sendable (MessageStats) -> Measured?
 
         init(
-            _ channel: String, _ global: String, _ help: String,
+            _ channel: String, _ global: String?, _ help: String,
             _ value: @escaping @Sendable (MessageStats) -> Measured?
         ) {
             self.channel = channel
@@ -197,7 +209,7 @@ enum MetricFamilies {
     private static var messageCounts: [Count] { publishCounts + deliveryCounts }
 
     private static let publishCounts = [
-        Count("messages_published", "received", "Messages published") { $0.publish },
+        Count("messages_published", nil, "Messages published") { $0.publish },
         Count("messages_confirmed", "confirmed", "Publishes confirmed") { $0.confirm },
         Count("messages_unroutable_returned", "unroutable_returned", "Unroutable, returned") { $0.returnUnroutable },
         Count("messages_unroutable_dropped", "unroutable_dropped", "Unroutable, dropped") { $0.dropUnroutable },

@@ -23,6 +23,19 @@ extension Node {
         return sum
     }
 
+    /// The message counts of this node's own clients in each vhost, including those of their closed channels.
+    var countersByVirtualHost: NameTable<MessageCounters> {
+        var sums = NameTable<MessageCounters>()
+        for host in topology.sortedVirtualHosts { sums[host.name] = host.endedChannels }
+        for connection in clientConnections {
+            let name = connection.virtualHost.name
+            for channel in connection.sortedChannels where channel.phase != .ended {
+                sums[name] = sums[name]?.plus(channel.counters)
+            }
+        }
+        return sums
+    }
+
     /// Called at the end of a tick: sets the timer for the next sample if anything has happened.
     func noteActivity() {
         let activity = activity
@@ -42,6 +55,7 @@ extension Node {
         let needsAnotherSample = statistics.sample(counters, activity: activity, at: now)
         if needsAnotherSample { scheduleNextSample() }
         sampleConnectionsAndChannels()
+        sampleVirtualHosts()
         sampleExchanges()
         sampleQueues()
     }
@@ -50,6 +64,13 @@ extension Node {
         for connection in sortedConnections {
             connection.samples.record(connection.byteCounts, at: now)
             for channel in connection.sortedChannels { channel.samples.record(channel.counters, at: now) }
+        }
+    }
+
+    private func sampleVirtualHosts() {
+        let counters = countersByVirtualHost
+        for host in topology.sortedVirtualHosts {
+            host.samples.record(counters[host.name] ?? MessageCounters(), at: now)
         }
     }
 

@@ -9,6 +9,9 @@ struct NodeStatistics {
     /// The part of `messages` that was relayed for clients of other nodes. Those nodes report it, so `ownMessages`
     /// leaves it out.
     private var relayed = MessageCounters()
+    var classicDrops = DropCounts()
+    /// The drops of the quorum queues that this node led at the time.
+    var quorumDrops = DropCounts()
     private(set) var samples = CounterSamples(MessageCounters())
 
     private var isSampling = false
@@ -23,11 +26,14 @@ struct NodeStatistics {
     private var queuesDeleted = 0
     private var publishedWithConfirm: UInt64 = 0
     private var routed: UInt64 = 0
+    private var refusedPublishes = 0
 
     mutating func connectionOpened() { connectionsOpened += 1 }
     mutating func channelOpened() { channelsOpened += 1 }
     /// Adds the publishes of a channel that has ended, so that the node's total does not fall.
     mutating func channelEnded(publishedWithConfirm count: UInt64) { publishedWithConfirm &+= count }
+    /// Counts a publish that has closed its channel before it reached an exchange.
+    mutating func publishRefused() { refusedPublishes += 1 }
     mutating func queueDeclared() { queuesDeclared += 1 }
     mutating func queueCreated() { queuesCreated += 1 }
     mutating func queueDeleted() { queuesDeleted += 1 }
@@ -60,6 +66,9 @@ struct NodeStatistics {
         figures.queuesDeleted = queuesDeleted
         figures.publishedWithConfirm = Int(clamping: self.publishedWithConfirm &+ publishedWithConfirm)
         figures.routed = Int(clamping: self.routed &+ routed)
+        figures.refusedPublishes = refusedPublishes
+        figures.classicDrops = classicDrops.byCause
+        figures.quorumDrops = quorumDrops.byCause
     }
 
     // MARK: Samples

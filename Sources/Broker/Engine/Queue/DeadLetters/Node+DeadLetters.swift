@@ -92,6 +92,7 @@ extension Node {
     /// dead letter to wait for.
     func deadLetter(_ entry: QueueEntry, of queue: Queue, _ reason: DeathReason) {
         var awaitedLetter: Publish?
+        if queue.deadLetters == nil { statistics.classicDrops.count(reason) }
         if let target = queue.deadLetters, !entry.isCold {
             awaitedLetter = publishDeadLetter(
                 entry.record, of: queue, to: target, reason, movingChunks: mayMoveChunks(of: entry),
@@ -119,6 +120,7 @@ extension Node {
         let mustAwaitPolicies = committing == nil && !areLimitsFinal && !queue.isDeleted
         let mayHaveTarget = queue.deadLetters != nil || mustAwaitPolicies
         guard mayHaveTarget, let classic = queue.classic else {
+            if queue.classic != nil, !queue.isDeleted { statistics.classicDrops.count(.rejected) }
             return drop(entry, of: queue)
         }
         // A commit cannot postpone dead-lettering, because the dead letter must be journaled together with the commit.
@@ -213,9 +215,12 @@ extension Node {
     ) -> Publish? {
         let bytes = store.memory.bytes(of: record)
         let shape = MessageRecord.shape(of: bytes)
-        guard let letter = rewriteAsDeadLetter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason),
-            letter.isRouted
-        else { return nil }
+        guard let letter = rewriteAsDeadLetter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason) else {
+            // As in RabbitMQ, a missing dead-letter exchange counts like none.
+            statistics.classicDrops.count(reason)
+            return nil
+        }
+        guard letter.isRouted else { return nil }
         let newRecord = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
         if shape.isChunked, movingChunks {
             store.bodies.moveChunks(from: record, to: newRecord)
@@ -262,7 +267,10 @@ extension Node {
         // A missing exchange counts as having no target queues.
         if !hasExchange, mustKeep([]) { return .kept }
         // Do not keep a dead letter that cannot be encoded, because it would wait forever.
-        guard let letter = rewriteAsDeadLetter(start, shape, of: queue, to: target, reason) else { return .gone }
+        guard let letter = rewriteAsDeadLetter(start, shape, of: queue, to: target, reason) else {
+            statistics.quorumDrops.count(reason)
+            return .gone
+        }
         guard !mustKeep(letter.queues) else { return .kept }
         guard letter.isRouted else { return .gone }
         let newRecord = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)

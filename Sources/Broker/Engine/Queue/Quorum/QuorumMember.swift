@@ -370,6 +370,10 @@ final class QuorumMember: ReplicatedMachine {
         node.quorum.activity &+= 1
         let hadConsumers = machine.consumerCount > 0
         if !machine.apply(entry.payload.bytes, effects: &effects) { unreadableEntryCount += 1 }
+        // Every member applies the entry, and does so again after a restart. Only the leader that wrote it counts.
+        if let drops = machine.newDrops.take(), replica.isLeader, entry.term == replica.group.term {
+            node.statistics.quorumDrops.add(drops)
+        }
         lease.applied(to: machine, hadConsumers: hadConsumers, node.now)
     }
 

@@ -49,6 +49,8 @@ struct QuorumMachine: ~Copyable {
     var consumerCount = 0
     var exclusiveCount = 0
     var totals = QuorumTotals()
+    /// The drops that the member has yet to add to its node's statistics. They are not part of a snapshot.
+    var newDrops: DropCounts?
     /// Whether the queue may hold messages with an expiry time. If not, all expiry checks are skipped.
     var hasExpiring = false
     #if PLANTED_FAULTS
@@ -172,7 +174,12 @@ struct QuorumMachine: ~Copyable {
     /// and is freed otherwise.
     mutating func drop(_ entry: QuorumEntry, _ reason: QuorumDropReason) {
         totals.dropped &+= 1
-        guard limits.deadLetters else { return release(entry) }
+        guard limits.deadLetters else {
+            var drops = newDrops ?? DropCounts()
+            drops.count(DeathReason(reason))
+            newDrops = drops
+            return release(entry)
+        }
         deadLetters.append(entry.dropped(reason))
         deadLetterBytes &+= Int(entry.bodyBytes)
     }
