@@ -170,7 +170,8 @@ struct AuditCommand: AsyncParsableCommand, LoggingCommand {
             guard case .notBegun(_, let reason) = error else { throw error.failure }
             throw Failure("--file: \(reason)", .usage)
         }
-        if snapshot.isEmpty {
+        // Policies alone can block an upgrade.
+        if snapshot.isEmpty, upgradeTo == nil {
             let vhostClause = vhost.map { " in vhost '\($0)'" } ?? ""
             throw Failure("--file: \(file) has no queue or exchange\(vhostClause)", .usage)
         }

@@ -129,6 +129,13 @@ def test_every_command_that_only_reads_takes_the_same_broker_by_default(warren, 
         assert done.returncode == 69 and "http://127.0.0.1:15672 cannot be reached" in done.stderr, (name, done)
 
 
+def test_a_file_with_only_a_mirroring_policy_gets_an_upgrade_checklist(warren):
+    policy = {"vhost": "/", "name": "ha-all", "pattern": "", "definition": {"ha-mode": "all"}}
+    definitions = json.dumps({"rabbit_version": "3.13.7", "vhosts": [{"name": "/"}], "policies": [policy]})
+    done = warren("audit", "--file", "-", "--upgrade-to", "4.3", given=definitions)
+    assert done.returncode == 1 and "ha-all" in done.stdout, done
+
+
 @pytest.mark.main
 def test_a_dash_is_standard_input_or_output(binary, warren, broker, tmp_path):
     definitions = warren("definitions", "export", broker.url(), "-").stdout

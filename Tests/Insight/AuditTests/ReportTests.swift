@@ -207,6 +207,57 @@ struct ReportTests {
         #expect(try found(file) == ["warning dead-letter-unroutable q"])
     }
 
+    @Test("a file that binds queues and exchanges which it does not declare fails, with one finding for each of them")
+    func brokenBindings() throws {
+        func binding(_ source: String, _ destination: String, _ type: String = "queue", in vhost: String = "/")
+            -> String
+        {
+            """
+            {"vhost": "\(vhost)", "source": "\(source)", "destination": "\(destination)", "destination_type": "\(type)"}
+            """
+        }
+        func file(_ bindings: String...) -> String {
+            """
+            {"queues": [{"name": "q"}], "exchanges": [{"name": "x", "type": "fanout"}],
+             "bindings": [\((bindings + [binding("x", "q")]).joined(separator: ","))]}
+            """
+        }
+        #expect(try found(file(binding("amq.topic", "q"), binding("amq.rabbitmq.trace", "x", "exchange"))).isEmpty)
+        let broken = file(binding("x", "gone"), binding("amq.topic", "gone"), binding("typo", "q"))
+        #expect(try found(broken) == ["critical broken-binding gone", "critical broken-binding typo"])
+        #expect(AuditReport(try survey(broken)).grade == .f)
+        #expect(try found(file(binding("x", "q", "exchange"))) == ["critical broken-binding q"])
+        #expect(try found(file(binding("amq.topic", "q", in: "other"))) == ["critical broken-binding q"])
+    }
+
+    @Test(
+        "neither node of a cluster of two may stop, and quorum queues are advised only with a third", arguments: 1...3)
+    func twoNodes(count: Int) throws {
+        var snapshot = BrokerSnapshot(source: "", broker: EndpointCapabilities(product: .rabbitMQ, version: "4.3.6"))
+        snapshot.nodes = (1...count).map { NodeInfo(name: "rabbit@\($0)") }
+        snapshot.queues = [QueueInfo(vhost: "/", name: "orders")]
+        let findings = AuditReport(snapshot).findings
+        #expect(findings.contains { $0.rule == .twoNodes && $0.severity == .warning } == (count == 2))
+        #expect(findings.contains { $0.rule == .singleCopy && $0.remedy.hasPrefix("Add a third node") } == (count == 2))
+    }
+
+    @Test("polling with automatic acks is critical, but messages that a person may have removed are only a note")
+    func pollingWithAutomaticAcks() throws {
+        var snapshot = BrokerSnapshot(source: "", broker: EndpointCapabilities(product: .rabbitMQ, version: "4.3.6"))
+        var findings: [String] { AuditReport(snapshot).findings.map { "\($0.severity) \($0.subject.id.name)" } }
+        snapshot.queues = ["orders", "cleaned", "acked"].map { QueueInfo(vhost: "/", name: $0) }
+        snapshot.autoAckGets = [
+            snapshot.queues[0].id: Measured(40, rate: 2), snapshot.queues[1].id: Measured(1, rate: 0),
+        ]
+        #expect(findings == ["note cleaned", "note orders"])
+        let channel = #"{"name": "c", "vhost": "/", "message_stats": {"get_no_ack": 40}}"#
+        snapshot.channels = [try JSONDecoder().decode(ChannelInfo.self, from: Data(channel.utf8))]
+        #expect(findings == ["critical orders", "note cleaned"])
+        // A client that polls rarely is found too, if no other queue can be its source.
+        snapshot.autoAckGets[snapshot.queues[0].id] = nil
+        #expect(findings == ["critical cleaned"])
+    }
+
     @Test("an exchange that only a shovel reads is not unbound")
     func shovel() throws {
         let file = """

@@ -5,6 +5,8 @@ import WarrenManagementModel
 /// For one rule, a topology with the weakness and its twin without.
 struct RuleFixture: Sendable {
     let rule: Rule
+    /// Tells several fixtures of one rule apart.
+    var variant = ""
     /// The rules that find something in both, such as `single-copy` in every classic queue.
     var besides: Set<Rule> = []
     /// The notes that state the price of its fix.
@@ -51,6 +53,11 @@ struct RuleFixture: Sendable {
         RuleFixture(rule: .autoAck) { plot, isWeak in
             try await plot.quorum("q")
             try await plot.consume(acks: !isWeak, prefetch: 10)
+        },
+        RuleFixture(rule: .autoAck, variant: "polling") { plot, isWeak in
+            try await plot.quorum("q")
+            try await plot.publish()
+            try await plot.poll(acks: !isWeak)
         },
         RuleFixture(rule: .noPrefetch) { plot, isWeak in
             try await plot.quorum("q")

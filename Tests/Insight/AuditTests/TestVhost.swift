@@ -2,6 +2,7 @@ import Synchronization
 import WarrenAMQP
 import WarrenAMQPClient
 import WarrenManagementModel
+import WarrenTestSupport
 
 /// One vhost of a broker with three nodes, in which a test plants a topology.
 final class TestVhost: Sendable {
@@ -88,6 +89,15 @@ final class TestVhost: Sendable {
             for _ in 0..<3 { Array("order".utf8).withUnsafeBytes { channel.publish(template, body: $0) } }
         }
         try await channel.call(QueueDeclare(queue: "q", passive: true))
+    }
+
+    /// Takes one message with `basic.get`, on a channel that stays open.
+    func poll(acks: Bool) async throws {
+        let channel = try await channel()
+        try await eventually("a message") {
+            try await self.endpoint.queue(vhost: self.vhost, name: "q").messagesReady ?? 0 > 0 ? true : nil
+        }
+        _ = try await channel.call(all: [BasicGet(queue: "q", noAck: !acks)])
     }
 
     func consume(acks: Bool, prefetch: UInt16) async throws {

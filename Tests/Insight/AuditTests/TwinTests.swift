@@ -16,12 +16,12 @@ struct TwinTests {
     private static let releases = (ProcessInfo.processInfo.environment["WARREN_AUDIT_RABBITMQ"] ?? "")
         .split(separator: " ").compactMap { RabbitMQRelease(rawValue: String($0)) }
 
-    @Test("every rule has twins, except those that need a plugin or RabbitMQ 4.3 and are tested on recorded settings")
+    @Test("every rule has twins, except those that need a plugin, a file or another broker and are tested on settings")
     func areComplete() {
         #expect(
             Set(Rule.allCases).subtracting(RuleFixture.all.map(\.rule)) == [
                 .shovelWithoutTarget, .forwardingUnconfirmed, .backlogDeleted, .retryOutlivesMessage,
-                .commitHidesRefusal, .messagesDiscarded,
+                .commitHidesRefusal, .messagesDiscarded, .brokenBinding, .twoNodes,
             ])
     }
 
@@ -62,8 +62,10 @@ struct TwinTests {
         let broker = try await endpoint.capabilities()
         var planted: [(twin: RuleFixture, weak: TestVhost, sound: TestVhost)] = []
         for twin in RuleFixture.all where broker.has(.mirroredQueues) || !twin.needsMirrors {
-            let weak = try await TestVhost("\(twin.rule.rawValue) weak", at: endpoint, amqpPort: amqpPort)
-            let sound = try await TestVhost("\(twin.rule.rawValue) twin", at: endpoint, amqpPort: amqpPort)
+            let weak = try await TestVhost(
+                "\(twin.rule.rawValue)\(twin.variant) weak", at: endpoint, amqpPort: amqpPort)
+            let sound = try await TestVhost(
+                "\(twin.rule.rawValue)\(twin.variant) twin", at: endpoint, amqpPort: amqpPort)
             await #expect(throws: Never.self, "\(twin.rule)") {
                 try await twin.plant(sound, false)
                 try await twin.plant(weak, true)

@@ -144,6 +144,17 @@ struct UpgradeTests {
             try list(#""rabbit_version": "4.3.6","#).path == "The file is from 4.3, so there is no upgrade to check.")
     }
 
+    @Test("a file with only a vhost and a mirroring policy gets the checklist", arguments: [true, false])
+    func fileWithOnlyPolicy(namesRelease: Bool) throws {
+        let json = """
+            {\(namesRelease ? #""rabbit_version": "3.13.7","# : "") "vhosts": [{"name": "/"}],
+             "policies": [{"vhost": "/", "name": "ha", "pattern": "", "definition": {"ha-mode": "all"}}]}
+            """
+        let list = try checklist(BrokerSnapshot(try decoded(json), file: "definitions.json"), to: "4.3")
+        #expect(list.found == ["\(UpgradeRule.mirroringPolicy.rawValue) ha"])
+        #expect(list.gaps.contains { $0.contains("does not name its release") } != namesRelease)
+    }
+
     @Test("an experimental flag is never offered, and an enabled khepri_db on 3.13 is a blocker")
     func flags() throws {
         func found(_ versions: [String], to goal: String, khepri: String, stability: String = "experimental") throws

@@ -22,6 +22,7 @@ extension BrokerSnapshot {
         readQueues(definitions, defaultVhost: defaultVhost, policies: index)
         readExchanges(definitions, defaultVhost: defaultVhost, policies: index)
         readBindings(definitions, defaultVhost: defaultVhost)
+        declaredBindings = bindings.filter { onlyVhost == nil || $0.vhost.exact == onlyVhost.exact }
         addShovelBindings(definitions, defaultVhost: defaultVhost)
         readForwarders(definitions, defaultVhost: defaultVhost)
         addStandardExchanges()

@@ -20,6 +20,8 @@ package struct BrokerSnapshot: Sendable {
     var consumers: [ConsumerInfo]?
     var channels: [ChannelInfo] = []
     var losses = RecentLosses()
+    /// The messages taken with `basic.get` and automatic acks, for each queue that is known to have some.
+    var autoAckGets: [QueueID: Measured] = [:]
     var nodes: [NodeInfo] = []
     var forwarders = Forwarders()
     /// Sentences that describe the parts of the broker that could not be read. If there are any, the broker gets no
@@ -27,11 +29,13 @@ package struct BrokerSnapshot: Sendable {
     var gaps: [String] = []
     /// The policies of a definitions file whose patterns could not be evaluated, each with the reason.
     var ignoredPolicies: [(policy: PolicyInfo, cause: String)] = []
+    /// The bindings of a definitions file, without those that its shovels will add.
+    var declaredBindings: [BindingInfo] = []
     /// Whether the snapshot is from a file that names no RabbitMQ version, so that the version was guessed.
     var isVersionAssumed = false
 
-    /// Whether there is no queue and no exchange to audit.
-    package var isEmpty: Bool { queues.isEmpty && exchanges.isEmpty }
+    /// Whether there is no queue, exchange or binding to audit.
+    package var isEmpty: Bool { queues.isEmpty && exchanges.isEmpty && declaredBindings.isEmpty }
 
     init(source: String, broker: EndpointCapabilities) {
         self.source = source
@@ -67,6 +71,7 @@ package struct BrokerSnapshot: Sendable {
         } else {
             try await snapshot.readTraffic(
                 endpoint, vhost: vhost, holdsMessages: overview.queueTotals.messages?.value != 0)
+            try await snapshot.readAutoAckGets(endpoint, overview)
         }
         try await snapshot.checkVhostAccess(endpoint, vhost: vhost)
         return snapshot

@@ -12,6 +12,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     case unboundExchange = "unbound-exchange"
     case brokenAlternate = "broken-alternate-exchange"
     case transientExchange = "transient-exchange"
+    case brokenBinding = "broken-binding"
 
     // In the queue.
     case transientQueue = "transient-queue"
@@ -44,6 +45,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     case singleCopy = "single-copy"
     case oneMember = "one-member"
     case majorityAtRisk = "majority-at-risk"
+    case twoNodes = "two-nodes"
     case leadersOnOneNode = "leaders-on-one-node"
     case mirrorOutOfSync = "mirror-out-of-sync"
     case mirrorManualSync = "mirror-manual-sync"
@@ -60,6 +62,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .unboundExchange: "An exchange leads to no queue."
         case .brokenAlternate: "An alternate exchange does not exist or leads to no queue."
         case .transientExchange: "A transient exchange leads to a durable queue."
+        case .brokenBinding: "A definitions file binds a queue or an exchange that it does not declare."
         case .transientQueue: "A queue is not durable; RabbitMQ 4 deprecates such queues."
         case .transientMessages: "A durable classic queue holds transient messages."
         case .autoDeleteQueue: "A durable queue is deleted with its last consumer."
@@ -74,7 +77,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .deadLetterUnsafe: "Dead letters go to a queue that is less safe than the source."
         case .deadLetterAtMostOnce: "A quorum queue dead-letters without waiting for a confirm."
         case .messagesDiscarded: "Messages keep leaving a queue without an ack or a dead-letter exchange."
-        case .autoAck: "A consumer uses automatic acks."
+        case .autoAck: "A client consumes or polls with automatic acks."
         case .noPrefetch: "A consumer has no prefetch."
         case .shovelWithoutTarget: "A shovel's messages reach no queue."
         case .forwardingUnconfirmed: "A shovel or a federation link does not wait for confirms."
@@ -83,6 +86,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .singleCopy: "A classic queue is stored on only one node of the cluster."
         case .oneMember: "A quorum queue or stream has only one member in the cluster."
         case .majorityAtRisk: "A quorum queue or stream is one node away from losing its majority."
+        case .twoNodes: "A cluster of two nodes loses its majority if either node stops."
         case .leadersOnOneNode: "One node leads all quorum queues."
         case .mirrorOutOfSync: "A mirror is missing some of its queue's messages."
         case .mirrorManualSync: "New mirrors stay empty, and may become the leader while empty."
@@ -100,11 +104,11 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
             .confirms
         case .transientExchange, .transientQueue, .transientMessages, .autoDeleteQueue, .queueExpiry, .dropHead,
             .messageExpiry, .deadLetterMissing, .deadLetterUnroutable, .deadLetterCycle, .deadLetterUnsafe,
-            .backlogDeleted:
+            .backlogDeleted, .brokenBinding:
             .durability
         case .autoAck, .messagesDiscarded: .acks
         case .noPrefetch: .prefetch
-        case .queueDown, .singleCopy: .cluster
+        case .queueDown, .singleCopy, .twoNodes: .cluster
         case .deliveryLimit, .retryOutlivesMessage, .deadLetterAtMostOnce, .oneMember, .majorityAtRisk,
             .leadersOnOneNode:
             .quorum

@@ -83,7 +83,8 @@ extension Auditor {
     func consumerFindings(for queue: AuditedQueue) -> [Finding] {
         // Streams are skipped, because they keep their messages after a delivery. So are temporary queues, whose
         // messages are not meant to last.
-        guard queue.kind != .stream, !queue.isTemporary, var queueConsumers = consumers[queue.id] else { return [] }
+        guard queue.kind != .stream, !queue.isTemporary else { return [] }
+        guard var queueConsumers = consumers[queue.id] else { return [autoAckGetFinding(for: queue)].compactMap { $0 } }
         // Skip shovels and federation links, which have rules of their own. Their consumers run inside the broker, and
         // so have no peer address. AMQP 1.0 links have no address either, but they are real clients.
         // A forwarder whose source the broker does not report may read any queue.
@@ -91,9 +92,8 @@ extension Auditor {
         if mayBeReadByForwarder {
             queueConsumers.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }
         }
-        return [autoAckFinding(for: queue, queueConsumers), noPrefetchFinding(for: queue, queueConsumers)].compactMap {
-            $0
-        }
+        let autoAck = autoAckFinding(for: queue, queueConsumers) ?? autoAckGetFinding(for: queue)
+        return [autoAck, noPrefetchFinding(for: queue, queueConsumers)].compactMap { $0 }
     }
 
     private func autoAckFinding(for queue: AuditedQueue, _ queueConsumers: [ConsumerInfo]) -> Finding? {
@@ -103,6 +103,38 @@ extension Auditor {
             .autoAck, .critical, queue, behind: steps,
             loss: "When the consumer crashes, all deliveries that it has not processed yet are lost.",
             remedy: "Use manual acks in the client, and acknowledge after the work is done.")
+    }
+
+    /// A finding if messages were taken from the queue with `basic.get` and automatic acks. The broker counts a person
+    /// who removes messages over HTTP in the same way, so it is only a note unless a connected client polls like that.
+    private func autoAckGetFinding(for queue: AuditedQueue) -> Finding? {
+        guard let gets = snapshot.autoAckGets[queue.id] else { return nil }
+        let remedy = "Use manual acks in the client, and acknowledge after the work is done."
+        let taken = "\(gets.value.counting("message")) with basic.get and automatic acks"
+        guard let poller = autoAckPoller(of: queue, gets) else {
+            return finding(
+                .autoAck, .note, queue, behind: [Path.Step(.end, "basic.get", via: "automatic acks", isWeak: true)],
+                loss: "A client or a person has taken \(taken): a client that crashes loses the message that it holds.",
+                remedy: remedy)
+        }
+        let name = Self.clientName(poller.connectionDetails, user: poller.user)
+        return finding(
+            .autoAck, .critical, queue,
+            behind: [Path.Step(.consumer, name, via: "basic.get, automatic acks", isWeak: true)],
+            loss: "Clients have taken \(taken): when one crashes, the message that it is processing is lost.",
+            remedy: remedy)
+    }
+
+    /// An open channel that polls the queue with automatic acks. The list of channels does not name their queues, so
+    /// the queue's own counter must be rising, or be the only such counter in its vhost.
+    private func autoAckPoller(of queue: AuditedQueue, _ gets: Measured) -> ChannelInfo? {
+        let pollers = (channelsByVhost[queue.id.vhost] ?? []).filter { $0.messageStats?.getNoAck?.value ?? 0 > 0 }
+        guard let poller = pollers.first else { return nil }
+        if gets.rate ?? 0 > 0 { return poller }
+        let hasOtherCandidate = snapshot.autoAckGets.keys.contains {
+            $0.vhost.exact == queue.id.vhost.exact && $0 != queue.id
+        }
+        return hasOtherCandidate ? nil : poller
     }
 
     private func noPrefetchFinding(for queue: AuditedQueue, _ queueConsumers: [ConsumerInfo]) -> Finding? {

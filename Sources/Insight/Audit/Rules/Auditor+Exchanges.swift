@@ -25,6 +25,37 @@ extension Auditor {
         }
     }
 
+    /// A finding for each queue and exchange that a definitions file binds, but does not declare.
+    var brokenBindingFindings: [Finding] {
+        guard !snapshot.declaredBindings.isEmpty else { return [] }
+        let declaredQueues = Set(snapshot.queues.map(\.id))
+        var reportedSubjects: Set<Finding.Subject> = []
+        // An import skips the bindings of the default exchange.
+        return snapshot.declaredBindings.filter { !$0.source.isEmpty }.flatMap { binding -> [Finding] in
+            let source = Finding.Subject(kind: .exchange, id: ObjectID(vhost: binding.vhost, name: binding.source))
+            let destination = Finding.Subject(
+                kind: binding.destinationType == .queue ? .queue : .exchange, id: binding.destinationID)
+            let missingEnds = [source, destination].filter { end in
+                let isDeclared = end.kind == .queue ? declaredQueues.contains(end.id) : routing.exchanges[end.id] != nil
+                // The broker creates the objects with reserved names, so a file cannot declare them.
+                return !isDeclared && !end.id.name.hasPrefix("amq.")
+            }
+            let path = Path([
+                Path.Step(.exchange, binding.source, isWeak: missingEnds.contains(source)),
+                Path.Step(
+                    destination.kind, binding.destination, via: binding.routingKey,
+                    isWeak: missingEnds.contains(destination)),
+            ])
+            return missingEnds.filter { reportedSubjects.insert($0).inserted }.map { end in
+                Finding(
+                    rule: .brokenBinding, severity: .critical, path: path, subject: end,
+                    loss: "The file does not declare \(end.title): unless the broker already has it, an import fails, "
+                        + "and a node that loads the file at startup does not boot.",
+                    remedy: "Declare the \(end.kind.rawValue) in the file, or remove its bindings.")
+            }
+        }
+    }
+
     /// A finding whose path begins at the exchange and continues with the steps `behind` it. The exchange is shown as
     /// the weak step, unless one of those steps is.
     private func finding(

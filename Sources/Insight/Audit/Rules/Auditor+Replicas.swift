@@ -96,7 +96,9 @@ extension Auditor {
             loss:
                 "Its messages are only on \(queue.info.node ?? "one node"): they are lost with that disk, and "
                 + "the queue accepts none while that node is down.",
-            remedy: "Convert it to a quorum queue (warren messages convert).")
+            remedy: hasTwoNodes
+                ? "Add a third node, and then convert it to a quorum queue (warren messages convert)."
+                : "Convert it to a quorum queue (warren messages convert).")
     }
 
     private func mirroredQueueFinding(for queue: AuditedQueue) -> Finding {
@@ -145,6 +147,24 @@ extension Auditor {
             .mirrorOutOfSync, hasNoneInSync && promotesUnsynchronised ? .critical : .warning, queue,
             loss: "Older messages are missing on \(unsynchronisedMirrors.joined(separator: ", ")): \(outcome).",
             remedy: "Synchronise the mirrors (rabbitmqctl sync_queue).", changes: [.synchronise(queue.id)])
+    }
+
+    /// Whether the cluster depends on majorities and has exactly two nodes. It is false if the nodes cannot be listed.
+    private var hasTwoNodes: Bool { snapshot.nodes.count == 2 && snapshot.broker.has(.quorumQueues) }
+
+    /// A finding if the cluster has two nodes, because a majority then requires both.
+    var clusterSizeFindings: [Finding] {
+        guard hasTwoNodes else { return [] }
+        let names = nodes.sorted()
+        let steps = [Path.Step(.node, names[0], isWeak: true), Path.Step(.node, names[1], isWeak: true)]
+        return [
+            Finding(
+                rule: .twoNodes, severity: .warning, path: Path(steps),
+                subject: Finding.Subject(kind: .node, id: ObjectID(vhost: "", name: names[0])),
+                loss: "A majority of two nodes is both, so neither may stop: a quorum queue or stream with two members "
+                    + "confirms nothing while one is down.",
+                remedy: "Add a third node.")
+        ]
     }
 
     /// A finding if there are at least three quorum queues, and one node leads all of them.

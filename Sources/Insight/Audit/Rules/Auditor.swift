@@ -83,6 +83,7 @@ struct Auditor {
                 + discardFindings(for: queue) + replicaFindings(for: queue)
         }
         var allFindings = publisherFindings + exchangeFindings + leaderFindings + forwarderFindings
+        allFindings += brokenBindingFindings + clusterSizeFindings
         for queue in queues {
             allFindings += findingsByQueue[queue.id] ?? []
             allFindings +=

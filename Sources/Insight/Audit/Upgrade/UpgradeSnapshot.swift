@@ -17,7 +17,9 @@ package struct UpgradeSnapshot: Sendable {
         self.brokerSnapshot = brokerSnapshot
         versions = Self.oldestFirst(Set(brokerSnapshot.nodes.compactMap(\.version) + [broker.version]))
         if let reason = broker.obstacleToUpgradeChecklist { throw .notBegun("the checklist", reason: reason) }
-        if brokerSnapshot.isVersionAssumed {
+        // A mirroring policy shows that the file is from before RabbitMQ 4, which is enough to say what must be done.
+        let hasMirroring = brokerSnapshot.policies.contains { $0.definition["ha-mode"] != nil }
+        if brokerSnapshot.isVersionAssumed, !(hasMirroring && broker.has(.mirroredQueues)) {
             throw .notBegun(
                 "the checklist",
                 reason: #"the file does not name its release; add a field such as "rabbit_version": "3.13.7""#)
@@ -37,6 +39,10 @@ package struct UpgradeSnapshot: Sendable {
     private mutating func addGapsForUncheckedParts() {
         if !brokerSnapshot.isLive {
             brokerSnapshot.gaps.append("Feature flags and clients were not checked: a file has none.")
+        }
+        if brokerSnapshot.isVersionAssumed {
+            brokerSnapshot.gaps.append(
+                "Releases before \(release) were not checked: the file does not name its release.")
         }
         for node in brokerSnapshot.nodes where node.running == false {
             brokerSnapshot.gaps.append(
