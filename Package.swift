@@ -189,7 +189,7 @@ let broker: [Target] = [
 let model: [Target] = [
     module("Model/MessagesModel", ["AMQP", "Basics", "ManagementModel", "Topology", "CWarrenZlib"]),
     module("Model/DrillModel", ["ManagementModel"]),
-    module("Model/Topology", ["Basics", "ManagementModel"]),
+    module("Model/Topology", ["Basics", "ManagementModel"], flags: small + hot),
     module("Model/ManagementModel", ["Basics", "Pattern"], flags: hot),
     module("Model/AMQP", ["Basics"], flags: hot),
 ]
@@ -299,7 +299,7 @@ let tests: [Target] = [
     test("Broker/SimulationTests", ["AMQP", "Basics", "Engine", "Journal", "ManagementModel", "Raft", "TestSupport"]),
     test("Model/AMQPTests", ["AMQP", "Basics", "POSIX"]),
     test("Model/ManagementModelTests", ["ManagementModel"]),
-    test("Model/TopologyTests", ["ManagementModel", "Topology"]),
+    test("Model/TopologyTests", ["Basics", "ManagementModel", "Topology"]),
     test("Support/PatternTests", ["Pattern"]),
     test("Support/TidyTests", ["TestSupport", "CWarrenTestWidth"]),
     test(

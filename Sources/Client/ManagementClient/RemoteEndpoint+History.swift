@@ -19,7 +19,7 @@ extension RemoteEndpoint: HistoryKeeping {
         var brokerTime: Double?
         for (span, step) in subject.resolutions {
             let query = series.map { "\($0)_age=\(span)&\($0)_incr=\(step)" }.joined(separator: "&")
-            let answer: JSONValue = try await get("\(path)?\(query)", "the history", tag: "management")
+            let answer: Samples = try await get("\(path)?\(query)", "the history", tag: "management")
             // The newest sample of a coarse series is up to one step old. The finest series has the time.
             let newestTime = KeptSample.newestTime(in: answer)
             brokerTime = brokerTime ?? newestTime
@@ -56,24 +56,18 @@ extension KeptSample {
 
     /// Extracts the samples from the API's reply about one object, oldest first. They cover the last `span` seconds, at
     /// intervals of `step` seconds.
-    ///
-    /// RabbitMQ sends `samples` of gauges and counters, newest first, with timestamps from its own clock. That clock
-    /// may differ from the local one, so the newest sample counts as now. LavinMQ sends a `log` of gauges and rates,
-    /// oldest first, without timestamps.
-    static func all(in answer: JSONValue, span: Int = KeptSample.minuteSpan, step: Int = 5) -> [KeptSample] {
-        let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
+    /// The broker's clock may differ from the local one, so the newest sample counts as now.
+    static func all(in answer: Samples, span: Int = KeptSample.minuteSpan, step: Int = 5) -> [KeptSample] {
         var reportedSeries: [TimedSeries] = []
         var figuresByAge = [[Figure: Double]](repeating: [:], count: span / step)
         for figure in Figure.allCases {
-            let details = parts.compactMap { $0[figure.rawValue + "_details"] }.first
-            let log = details?["log"] ?? parts.compactMap { $0[figure.rawValue + "_log"] }.first
             // LavinMQ's log has a fixed interval, so it can be used only if that is the requested step.
-            if let log, step == logStep {
-                for (stepsAgo, value) in zip(figuresByAge.indices, log.items.reversed()) {
-                    figuresByAge[stepsAgo][figure] = value.chartValue
+            if let log = answer.logs[figure.rawValue], step == logStep {
+                for (stepsAgo, value) in zip(figuresByAge.indices, log.reversed()) {
+                    figuresByAge[stepsAgo][figure] = value
                 }
             }
-            let samples = timedSamples(in: details)
+            let samples = timedSamples(of: figure, in: answer)
             if !samples.isEmpty { reportedSeries.append((figure, samples)) }
         }
         let timedSeries: [TimedSeries] = withoutPadding(reportedSeries).map { figure, samples in
@@ -86,10 +80,8 @@ extension KeptSample {
     }
 
     /// The time that ``all(in:span:step:)`` counts as now, in seconds on the broker's clock.
-    fileprivate static func newestTime(in answer: JSONValue) -> Double? {
-        let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
-        let details = Figure.allCases.flatMap { figure in parts.map { $0[figure.rawValue + "_details"] } }
-        return details.compactMap { timedSamples(in: $0).first?.time }.min()
+    fileprivate static func newestTime(in answer: Samples) -> Double? {
+        Figure.allCases.compactMap { timedSamples(of: $0, in: answer).first?.time }.min()
     }
 
     /// Drops the samples from before the first one in which any figure was above zero.
@@ -115,14 +107,9 @@ extension KeptSample {
         }
     }
 
-    /// The `samples` in one of RabbitMQ's `…_details` objects, with their times in seconds.
-    private static func timedSamples(in details: JSONValue?) -> [(time: Double, value: Double)] {
-        (details?["samples"]?.items ?? []).compactMap { sample -> (time: Double, value: Double)? in
-            guard let milliseconds = sample["timestamp"]?.chartValue, let value = sample["sample"]?.chartValue else {
-                return nil
-            }
-            return (milliseconds / 1000, value)
-        }
+    /// RabbitMQ's samples of a figure, with their times in seconds.
+    private static func timedSamples(of figure: Figure, in answer: Samples) -> [(time: Double, value: Double)] {
+        (answer.series[figure.rawValue] ?? []).map { ($0.timestamp / 1_000, $0.sample) }
     }
 
     /// Converts a counter's samples, newest first, into rates per second. A sample gets no rate if the counter was
@@ -137,18 +124,4 @@ extension KeptSample {
 
 extension KeptSample.Figure {
     fileprivate var isGauge: Bool { [.ready, .unacknowledged, .memory, .freeDisk].contains(self) }
-}
-
-extension JSONValue {
-    fileprivate subscript(name: String) -> JSONValue? {
-        if case .object(let fields) = self { fields[name] } else { nil }
-    }
-
-    fileprivate var items: [JSONValue] { if case .array(let items) = self { items } else { [] } }
-
-    /// The value as a number; nil if it is not a number, is negative, or is too large for a chart.
-    fileprivate var chartValue: Double? {
-        let number = if case .number(let number) = self { number } else { integerValue.map(Double.init) }
-        return number.flatMap { (0...1e18).contains($0) ? $0 : nil }
-    }
 }

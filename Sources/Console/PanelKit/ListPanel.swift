@@ -7,6 +7,8 @@ package import WarrenMonitor
 package protocol ListPanel: DetailPanel {
     static var listing: Listing { get }
 
+    /// How many rows the panel draws above its list.
+    static func headerRows(_ state: any PanelContext) -> Int
     /// What is shown of the selected object under the list.
     static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview
     /// What a tall screen shows under the detail and the charts of an object.
@@ -14,6 +16,8 @@ package protocol ListPanel: DetailPanel {
 }
 
 extension ListPanel {
+    package static func headerRows(_ state: any PanelContext) -> Int { 0 }
+
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
         RelatedObjects()
     }

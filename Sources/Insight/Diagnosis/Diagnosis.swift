@@ -41,6 +41,7 @@ package struct Diagnosis: Sendable {
     var findsCauses = true
     private var observations = Observations()
     private var symptoms = SymptomMemory()
+    private var balanceMemory = BalanceMemory()
     private var changes = ChangeLog()
     private let patience: Seconds
     private let waitLimits: WaitLimits
@@ -69,11 +70,12 @@ package struct Diagnosis: Sendable {
     /// Applies every rule to the readings so far, and updates ``log``, ``requests`` and ``listsInDoubt``.
     package mutating func evaluate(at now: Seconds) {
         let facts = Facts(
-            observations, open: log.open, symptoms: symptoms, findsCauses: findsCauses, patience: patience,
+            observations, open: log.open, symptoms: symptoms, balanceMemory: balanceMemory, findsCauses: findsCauses, patience: patience,
             waitLimits: waitLimits, now: now,
             wallClock: wallClock)
         let detections = Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }
         symptoms.update(with: detections, facts)
+        if facts.canApply(.messagesDisappear) { balanceMemory.update(facts) }
         changes.update(facts)
         let applicable = Self.keepingKinds(detections, facts).filter { !WaitLimitExceeded.replaces($0, facts) }
         log.update(with: Self.withoutExplainedSymptoms(applicable, facts), changes: changes.confirmed, facts)
@@ -98,8 +100,8 @@ package struct Diagnosis: Sendable {
             detection.key = cause.key
             return detection
         }
-        // The first detection of a key counts, and the rule itself may have found a mere note.
-        return continued + detections
+        // The first detection of a key counts, so notes come last.
+        return continued + alarms + detections.filter { $0.severity == .info }
     }
 
     /// Drops a general symptom, such as "work waits", if its severity is only `info` or if a more specific problem of

@@ -170,7 +170,7 @@ package struct Check {
             + line.effects.map { "            \(sentence($0))" }
     }
 
-    /// The last line of the output, such as "mq-1: 2 warnings, 1 muted; observed for 10s".
+    /// The last line of the output, such as "mq-1: 2 warnings, 1 muted; observed for 10s; last 10m: published 40, …".
     private var summaryLine: String {
         var parts: [String] =
             switch health {
@@ -179,7 +179,10 @@ package struct Check {
             case .unknown: ["health unknown"]
             }
         if !verdict.muted.isEmpty { parts.append("\(verdict.muted.count.grouped) muted") }
-        return "\(monitor.endpoint): \(parts.joined(separator: ", ")); observed for \(Figures.wholeAge(monitor.time))"
+        let clauses = [
+            parts.joined(separator: ", "), "observed for \(Figures.wholeAge(monitor.time))", verdict.balance?.line,
+        ]
+        return "\(monitor.endpoint): " + clauses.compactMap { $0 }.joined(separator: "; ")
     }
 
     /// A problem's summary after its subject, such as "queue orders in /: no consumer: 12 ready". The broker itself is
@@ -199,7 +202,7 @@ package struct Check {
             "endpoint": endpoint.map(JSONValue.string) ?? .null, "observed_seconds": .integer(0),
             "problems": .array([]),
             "not_checked": .array([.object(["what": .string("the broker"), "why": .string(error)])]),
-            "error": .string(error), "verdict": .string(Verdict.Health.unknown.rawValue),
+            "balance": .null, "error": .string(error), "verdict": .string(Verdict.Health.unknown.rawValue),
         ])
     }
 
@@ -207,7 +210,7 @@ package struct Check {
         .object([
             "verdict": .string(health.rawValue),
             "error": (obstacle?.message).map(JSONValue.string) ?? .null,
-            "endpoint": .string(monitor.endpoint),
+            "endpoint": .string(monitor.endpoint), "balance": verdict.balance?.document ?? .null,
             "observed_seconds": .integer(Int(monitor.time / .seconds(1))),
             "problems": .array((verdict.alarms + verdict.notes + verdict.muted).map(json)),
             "not_checked": .array(

@@ -42,8 +42,29 @@ package struct PrometheusReport {
             "warren_queue_oldest_message_age_seconds",
             "A lower bound for the age of a queue's oldest message. Empty queues and unknown ages are left out.",
             check.ages.map { ([("vhost", $0.key.vhost), ("name", $0.key.name)], $0.value.seconds) })
+        if let balance = check.verdict.balance { addBalance(balance) }
         let gaps: [Series] = check.verdict.notChecked.map { ([("what", $0.subject)], 1) }
         add("warren_not_checked", "1 for each part of the broker that was not checked.", gaps)
+    }
+
+    private mutating func addBalance(_ balance: BalanceSheet) {
+        if let totals = balance.totals {
+            let figures = [
+                ("published", totals.published), ("finished", totals.finished), ("waiting", totals.waiting),
+                ("removed", totals.removed), ("lost", totals.lost),
+            ]
+            add(
+                "warren_balance_messages", "The recently published messages, and what has become of them.",
+                figures.map { ([("figure", $0)], $1) })
+            add("warren_balance_period_seconds", "The time that the balance covers.", [([], totals.seconds)])
+        }
+        let losses = balance.rows.uniqued(on: \.place).map { row -> Series in
+            ([("object", row.place.type.rawValue), ("vhost", row.place.vhost), ("name", row.place.name)], row.count)
+        }
+        add("warren_balance_lost_messages", "The recently lost messages of each queue or exchange that has any.", losses)
+        add(
+            "warren_balance_uncounted_queues", "The number of queues that the balance leaves out.",
+            [([], balance.uncountedQueues)])
     }
 
     private static func series(of line: Verdict.Line, isMuted: Bool) -> Series {

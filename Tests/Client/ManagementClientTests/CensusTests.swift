@@ -184,7 +184,7 @@ import WarrenTestSupport
 /// The samples in the answers of RabbitMQ 4.3.6 and LavinMQ 2.9.1.
 @Suite struct KeptSampleTests {
     private func samples(_ json: String) throws -> [KeptSample] {
-        KeptSample.all(in: try JSONDecoder().decode(JSONValue.self, from: Data(json.utf8)))
+        KeptSample.all(in: try JSONDecoder().decode(Samples.self, from: Data(json.utf8)))
     }
 
     @Test("RabbitMQ's counters become rates, and a level ahead of them is left out")

@@ -31,7 +31,8 @@ struct RefusalTests {
         ])
     func refusals(product: String, grade: Grade, advice: String) throws {
         var snapshot = try snapshot(product: product, confirmed: 10)
-        snapshot.losses = RecentLosses(fullQueues: [snapshot.queues[0].id], refusedChannels: ["c"])
+        snapshot.balances.fullQueues = [snapshot.queues[0].id]
+        snapshot.answers.refusedChannels = ["c"]
         let report = AuditReport(snapshot)
         let finding = try #require(report.findings.first)
         #expect(Array(report.grades.values) == [grade] && finding.loss.contains("messages from shop"))
@@ -42,20 +43,14 @@ struct RefusalTests {
     func returns(product: String, grade: Grade) throws {
         var snapshot = try snapshot(product: product)
         #expect(AuditReport(snapshot).grade == .a)
-        snapshot.losses.returnsByChannel = ["c": 100]
+        snapshot.answers.returnsByChannel = ["c": 100]
         #expect(AuditReport(snapshot).grade == grade)
     }
 
-    @Test("messages that keep leaving without an ack cost the A, but a purge or late acks do not")
+    @Test("messages that keep leaving without an ack cost the A")
     func discards() throws {
-        func count(acked: [Int], depth: [Int]) -> Int? {
-            KeptCounters(figures: ["publish": [50, 40, 30, 20, 10, 0], "ack": acked, "messages": depth]).discards
-        }
-        #expect(count(acked: [], depth: []) == 50)
-        #expect(count(acked: [], depth: [0, 40, 30, 20, 10, 0]) == nil)
-        #expect(count(acked: [41, 38, 25, 20, 2, 0], depth: []) == nil)
         var snapshot = try snapshot(product: "Bunny")
-        snapshot.losses.discards = [snapshot.queues[0].id: 50]
+        snapshot.balances.losses = [snapshot.queues[0].id: (count: 50, sources: [snapshot.queues[0].id])]
         #expect(AuditReport(snapshot).grade == .c)
     }
 

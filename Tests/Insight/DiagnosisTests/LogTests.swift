@@ -79,7 +79,7 @@ import WarrenManagementModel
     @Test("only a broker of which everything was checked has no gaps")
     func gaps() throws {
         #expect(Watch().verdict.notChecked == [.notRead])
-        #expect(try Watch(minutes: 1) { $0.consumed("mail", acked: $0.time) }.verdict.notChecked.isEmpty)
+        #expect(try Watch(minutes: 5) { $0.consumed("mail", acked: $0.time) }.verdict.notChecked.isEmpty)
         #expect(try Watch(minutes: 1) { $0.overview = ["rates_mode": "none"] }.verdict.notChecked == [.statisticsOff])
         #expect(
             try Watch(minutes: 1) { $0.nodes = [NodeReport(NodeInfo(name: "mq"), state: .running)] }.verdict.notChecked
@@ -287,7 +287,7 @@ import WarrenManagementModel
             if case .queue(let id) = $0 { id.name.prefix { $0 != "-" } } else { nil }
         }
         #expect(asked == Array(repeating: "stuck", count: 20) + ["down", "unread", "unread"])
-        #expect(diagnosis.log.notChecked == [.suspectsUnread(["/": 23])])
+        #expect(diagnosis.log.notChecked == [.suspectsUnread(["/": 23]), .notCounted(["/": 1_623], .unread)])
         #expect(Verdict(diagnosis.log, vhost: "other").notChecked.isEmpty)
     }
 }

@@ -244,7 +244,7 @@ private let losses: [Situation] = [
     },
     Situation(
         "messages leave a queue without a TTL", "warning messages-disappear mail",
-        saying: "leave it without being delivered"
+        saying: "5.0 messages/s disappear without an ack"
     ) {
         $0.consumed("mail", ready: 300, unacked: 1, acked: $1 * 5, unread: $1 * 5)
     },
@@ -366,7 +366,7 @@ private let losses: [Situation] = [
         "Symfony gives up, and has no queue for failed messages", "critical dead-letters-lost messages",
         saying: "after their last retry"
     ) {
-        $0.polled("messages", rejected: $1 * 4)
+        $0.polled("messages", rejected: $1 * 4, givenUp: $1)
         $0.exchange("delays", in: $1 * 3, out: $1 * 3)
     },
     Situation("retries succeed") {

@@ -77,9 +77,10 @@ struct Scene {
     }
 
     /// Adds a queue that a worker keeps empty with `basic.get`. Its rejected messages come back through a delay queue.
-    mutating func polled(_ name: String, acked: Int = 0, rejected: Int) {
+    /// Those that are `givenUp` do not.
+    mutating func polled(_ name: String, acked: Int = 0, rejected: Int, givenUp: Int = 0) {
         let gets = acked + rejected
-        let counts = ["publish": acked, "get": gets, "deliver_get": gets, "ack": acked, "get_empty": time]
+        let counts = ["publish": acked + givenUp, "get": gets, "deliver_get": gets, "ack": acked, "get_empty": time]
         queue(name, more: ["message_stats": .object(Fields(counts: counts))])
     }
 

@@ -13,7 +13,7 @@ package struct ListLayout: Hashable, Sendable {
 
     /// The area of the column headers and the rows. It has a blank column before the right border, but none after the
     /// left border, because the selection marker is drawn there.
-    package var table: Rect { Rect(column: 1, row: 1, columns: box.columns - 3, rows: box.rows - 2) }
+    package var table: Rect { Rect(column: 1, row: box.row + 1, columns: box.columns - 3, rows: box.rows - 2) }
     /// How many rows fit under the column headers.
     package var rowCount: Int { max(0, table.rows - 1) }
 
@@ -28,14 +28,15 @@ package struct ListLayout: Hashable, Sendable {
         return rows >= 9 ? oneLineBoxRows : 0
     }
 
-    /// Lays out a list of `count` rows in a panel that has the given size.
-    package init(_ size: Size, count: Int) {
-        let previewRows = Self.reservedRows(inPanelOf: size.rows)
+    /// Lays out a list of `count` rows in a panel that has the given size, below `headerRows` rows of the panel's own.
+    package init(_ size: Size, count: Int, headerRows: Int = 0) {
+        let area = Rect(size).below(headerRows)
+        let previewRows = Self.reservedRows(inPanelOf: area.rows)
         // The two borders and the column headers take three rows.
-        let neededRows = min(count, size.rows) + 3
+        let neededRows = min(count, area.rows) + 3
         let hasPreview = count != 0 && previewRows != 0
-        let height = hasPreview ? min(size.rows - previewRows, neededRows) : size.rows
-        box = Rect(size).top(height)
-        preview = height < size.rows ? Rect(size).below(height) : nil
+        let height = hasPreview ? min(area.rows - previewRows, neededRows) : area.rows
+        box = area.top(height)
+        preview = height < area.rows ? area.below(height) : nil
     }
 }

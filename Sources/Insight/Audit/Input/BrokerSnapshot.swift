@@ -19,9 +19,12 @@ package struct BrokerSnapshot: Sendable {
     /// The consumers; nil if the user may not list them.
     var consumers: [ConsumerInfo]?
     var channels: [ChannelInfo] = []
-    var losses = RecentLosses()
     /// The messages taken with `basic.get` and automatic acks, for each queue that is known to have some.
     var autoAckGets: [QueueID: Measured] = [:]
+    /// The connections, which are read only if there is a loss to give advice about.
+    var connections: [ConnectionInfo] = []
+    var answers = PublisherAnswers()
+    var balances = QueueBalances()
     var nodes: [NodeInfo] = []
     var forwarders = Forwarders()
     /// Sentences that describe the parts of the broker that could not be read. If there are any, the broker gets no
@@ -106,11 +109,7 @@ package struct BrokerSnapshot: Sendable {
             try await readUnlessRefused("Publishers") { () throws(EndpointError) in
                 try await endpoint.everyChannel(vhost: vhost)
             } ?? []
-        let listed = self
-        losses =
-            try await readUnlessRefused("Refused and returned messages") { () throws(EndpointError) in
-                try await RecentLosses.read(for: listed, vhost: vhost, at: endpoint)
-            } ?? RecentLosses()
+        try await readLosses(endpoint, vhost: vhost)
         if let user = broker.user, !user.has(.monitoring) {
             gaps.append(
                 "Only the clients and vhosts of \(user.name) were checked. The rest require the monitoring tag.")
@@ -121,6 +120,17 @@ package struct BrokerSnapshot: Sendable {
         guard holdsMessages, hasDurableClassicQueue else { return }
         let areByteCountsMissing = queues.allSatisfy { $0.messageBytes == nil }
         if areByteCountsMissing { try await readByteCounts(endpoint, vhost: vhost) }
+    }
+
+    private mutating func readLosses(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) {
+        var measured = self
+        let wasRead: Void? = try await readUnlessRefused("Refused and returned messages") { () throws(EndpointError) in
+            measured.answers = try await .read(for: measured, vhost: vhost, at: endpoint)
+            measured.balances = try await .read(for: measured, vhost: vhost, at: endpoint)
+            let needsAdvice = !measured.balances.fullQueues.isEmpty || !measured.answers.unlistedUnroutable.isEmpty
+            if needsAdvice { measured.connections = try await endpoint.everyConnection(vhost: vhost) }
+        }
+        if wasRead != nil { self = measured }
     }
 
     /// Fills in how many bytes each queue holds, and how many of them are persistent.

@@ -22,7 +22,7 @@ package enum Severity: String, CaseIterable, Comparable, Sendable, Codable {
 package enum Grade: String, CaseIterable, Sendable, Codable {
     /// No finding.
     case a = "A"
-    /// Only notes.
+    /// Only notes, or messages that may have been meant for the queue were unroutable.
     case b = "B"
     /// The worst findings are warnings, all from the same rule.
     case c = "C"

@@ -46,6 +46,8 @@ package struct AuditReport: Sendable {
         grade = isComplete ? Grade(findings) : nil
         queueCount = auditor.queuesByID.count
         grades = Self.gradeQueues(of: auditor, by: findings, skippingVhosts: Set(ignoredPolicies.map(\.policy.vhost)))
+        let uncounted = snapshot.balances.uncountedQueues
+        if uncounted > 0 { remarks.append("Lost messages were not counted in \(uncounted.counting("queue")).") }
         if let remark = Self.remarkOnSource(of: snapshot) { remarks.append(remark) }
         self.remarks = remarks + unusedLines.map { "Line \($0) of the ignore file matches no finding." }
     }
@@ -57,7 +59,13 @@ package struct AuditReport: Sendable {
         var findingsByQueue: [QueueID: [Finding]] = [:]
         for queue in auditor.queuesByID.keys where !ungradedVhosts.contains(queue.vhost) { findingsByQueue[queue] = [] }
         for finding in findings { for queue in finding.queues { findingsByQueue[queue]?.append(finding) } }
-        return findingsByQueue.mapValues(Grade.init)
+        var grades = findingsByQueue.mapValues(Grade.init)
+        // It is not known which queue an unroutable message was meant for, so none that may have missed it gets an A.
+        let unroutable = findings.filter { $0.rule == .unroutableDropped || $0.rule == .unroutableReturned }
+        for queue in auditor.queuesBehindUnroutable(in: Set(unroutable.map(\.subject.id.vhost))) where grades[queue] == .a {
+            grades[queue] = .b
+        }
+        return grades
     }
 
     /// A caveat for the report if a file, LavinMQ or a single node was audited; nil otherwise.

@@ -4,7 +4,7 @@ import WarrenTopology
 
 /// The rules about publishers and consumers.
 extension Auditor {
-    /// The findings about publishers. They lower the broker's grade but no queue's, because the broker does not report
+    /// The findings about publishers. They name no queue, because the broker does not report
     /// which exchanges a channel publishes to.
     var publisherFindings: [Finding] {
         let channelsByClient = Dictionary(grouping: snapshot.channels) {

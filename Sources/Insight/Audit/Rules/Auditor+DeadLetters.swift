@@ -212,8 +212,8 @@ extension Auditor {
         guard queue.refusesWhenFull, let bytes = queue.maxBytes, bytes >= Self.megabyte,
             queue.maxLength ?? .max >= bytes / Self.minBytesPerMessage
         else { return false }
-        return snapshot.losses.isMeasured
-            ? !snapshot.losses.fullQueues.contains(queue.id) : queue.info.messages ?? 0 == 0
+        return snapshot.balances.isMeasured
+            ? !snapshot.balances.fullQueues.contains(queue.id) : queue.info.messages ?? 0 == 0
     }
 
     private static let whenFull = "is full"

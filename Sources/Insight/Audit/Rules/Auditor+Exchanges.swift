@@ -56,6 +56,19 @@ extension Auditor {
         }
     }
 
+    /// The queues that the unroutable messages of these vhosts may have been meant for: those behind each exchange that
+    /// has routed fewer messages than it received, or else all that clients publish to.
+    func queuesBehindUnroutable(in vhosts: Set<String>) -> [QueueID] {
+        let active = routing.exchanges.values.filter { vhosts.contains($0.info.vhost) && $0.info.publishIn?.value ?? 0 > 0 }
+        return Dictionary(grouping: active, by: \.info.vhost).flatMap { vhost, exchanges -> [QueueID] in
+            let leaking = exchanges.filter { $0.info.publishIn?.value ?? 0 > $0.info.publishOut?.value ?? 0 }
+            return (leaking.isEmpty ? exchanges : leaking).flatMap { exchange -> [QueueID] in
+                guard !exchange.info.name.isEmpty else { return queues.map(\.id).filter { $0.vhost == vhost } }
+                return exchange.bindings.filter { $0.destinationType == .queue }.map(\.destinationID)
+            }
+        }
+    }
+
     /// A finding whose path begins at the exchange and continues with the steps `behind` it. The exchange is shown as
     /// the weak step, unless one of those steps is.
     private func finding(

@@ -75,15 +75,25 @@ extension Auditor {
         ].compactMap { $0 }
     }
 
-    /// A finding if the counters show a loss. It is only a note if the queue's own settings ask for one.
+    /// A finding if the balance of the queue and its dead-letter queues shows a loss. It is only a note if the queue's own
+    /// settings ask for one.
     func discardFindings(for queue: AuditedQueue) -> [Finding] {
-        guard let count = snapshot.losses.discards[queue.id], !queue.isTemporary, !collectsLog(queue) else { return [] }
+        guard let (count, sources) = snapshot.balances.losses[queue.id], !queue.isTemporary, !collectsLog(queue),
+            !snapshot.balances.fullQueues.contains(queue.id)
+        else { return [] }
+        let opening = "In the last ten minutes, at least \(count.counting("message")) left it without an ack"
+        guard queue.deadLetterExchange == nil else {
+            var finding = finding(
+                .messagesDiscarded, .warning, queue, loss: "\(opening), and are in no dead-letter queue.",
+                remedy: "Check that its dead-letter exchange routes every key, to a queue without a TTL or a limit.")
+            finding.queues = sources
+            return [finding]
+        }
         let isIntended = queue.messageTTL != nil || queue.dropsHead
         return [
             finding(
                 .messagesDiscarded, isIntended ? .note : .warning, queue,
-                loss:
-                    "In the last ten minutes, about \(count.counting("message")) left it without an ack: rejected, expired or dropped.",
+                loss: "\(opening): rejected, expired or dropped.",
                 remedy: deadLetterPolicyAdvice(of: queue) ?? "Add a dead-letter exchange, unless they are not needed.",
                 changes: isIntended ? [] : addingDeadLetters(to: queue))
         ]

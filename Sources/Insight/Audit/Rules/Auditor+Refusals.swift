@@ -7,10 +7,10 @@ import WarrenTopology
 extension Auditor {
     /// A finding if a queue is refusing messages. `sources` are the queues that dead-letter into it.
     func refusalFindings(for queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> [Finding] {
-        guard snapshot.losses.fullQueues.contains(queue.id) else { return [] }
+        guard snapshot.balances.fullQueues.contains(queue.id) else { return [] }
         let opening = "It is at or near its limit of \(queue.limitWords), or was recently"
         let channels = channelsByVhost[queue.id.vhost] ?? []
-        let refused = channels.filter { snapshot.losses.refusedChannels.contains($0.name) }
+        let refused = channels.filter { snapshot.answers.refusedChannels.contains($0.name) }
         if !sources.isEmpty, refused.isEmpty {
             let isKept = sources.allSatisfy(\.keepsDeadLetters)
             return [
@@ -45,7 +45,7 @@ extension Auditor {
     }
 
     func returnedFinding(for client: ObjectID, _ channels: [ChannelInfo]) -> Finding? {
-        let returns = snapshot.losses.returnsByChannel
+        let returns = snapshot.answers.returnsByChannel
         let affected = channels.filter { returns[$0.name, default: 0] > 0 }
         guard !affected.isEmpty else { return nil }
         // A library can raise an error only if it waits for the confirm that follows the return.
@@ -68,7 +68,7 @@ extension Auditor {
 
     /// The findings about publishers whose channels are too short-lived to be listed, as with one for each web request.
     var unlistedPublisherFindings: [Finding] {
-        snapshot.losses.unlistedUnroutable.map { vhost, counts in
+        snapshot.answers.unlistedUnroutable.map { vhost, counts in
             let client = ObjectID(vhost: vhost, name: "(closed channels)")
             let libraries = connections(in: vhost).compactMap(ClientLibrary.init)
             guard counts.dropped > 0 else {
@@ -108,7 +108,7 @@ extension Auditor {
     }
 
     private func connections(in vhost: String) -> [ConnectionInfo] {
-        snapshot.losses.connections.filter { $0.vhost.exact == vhost.exact }
+        snapshot.connections.filter { $0.vhost.exact == vhost.exact }
     }
 
     /// When a message is lost after the broker's `answer`, which is "nack" or "return".

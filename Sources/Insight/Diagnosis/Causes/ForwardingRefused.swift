@@ -47,8 +47,8 @@ struct ForwardingRefused: ProblemRule {
         guard facts.targets(of: forwarder)?.contains(queue.id) == true else { return false }
         // If the source queue is unknown, the only sign is that messages published to the full queue are not stored.
         guard let source = facts.source(of: forwarder) else {
-            // Such messages look as if they had left the queue undelivered, which is what `unreadRate` measures.
-            return queue.unreadRate != nil
+            // Such messages look as if they had left the queue undelivered.
+            return queue.ongoingUnread != nil
         }
         // No counter includes the messages of a local shovel, so take a backlog in its source as the sign instead.
         if forwarder.destinationProtocol == "local" { return source.latest.total > 0 }

@@ -1,11 +1,12 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// Messages expire before a consumer gets them.
 struct MessagesExpire: ProblemRule {
     static let kind = Problem.Kind.messagesExpire
     static let layer = Layer.cause
-    static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear]
+    static let explains: Set<Problem.Kind> = [.deadLettersArriving]
 
     /// The rate at which messages expire; nil if none has expired yet.
     let perSecond: Double?
@@ -14,33 +15,45 @@ struct MessagesExpire: ProblemRule {
     let fate: DeadLetterFate
     let inPerSecond: Double
     let outPerSecond: Double
+    /// Nil if the messages are dead-lettered, or none has expired yet.
+    let loss: QueueLoss?
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.queues.compactMap { queue in
-            // Messages can also leave unread for other reasons, so require signs that they expire.
-            let expiry = queue.disappearingSymptom?.unread.flatMap { $0.isExpiry ? $0 : nil }
-            let fate = queue.deadLetterFate
-            // If a delay queue's dead letters cannot be routed, its messages will be lost when they expire. Report that
-            // before the first one does. A queue at its length limit is left to `QueueFull`.
-            let willLose = queue.role == .delay && fate.isBroken && queue.latest.ready > 0 && queue.reachedLimit == nil
-            guard expiry != nil || willLose else { return nil }
-            let cause = Self(
-                perSecond: expiry?.perSecond, ttlSeconds: queue.rules.messageTTL.map(Seconds.init(milliseconds:)),
-                fate: fate,
-                inPerSecond: queue.published.rate(over: facts.patience),
-                outPerSecond: queue.delivered.rate(over: facts.patience))
-            let isLosingMessages = fate.isLost && expiry != nil
-            return cause.detection(
-                isLosingMessages ? .critical : .warning, queue.object,
-                with: fate.objects(in: queue.id.vhost),
-                lasted: expiry?.seconds ?? 0,
-                chart: (.ready, queue.ready))
+        let losing = facts.balances.losses.filter { $0.reason == .expired }.compactMap { loss -> Detection? in
+            guard let queue = facts.queue(loss.queue) else { return nil }
+            let cause = Self(queue, perSecond: loss.perSecond, loss: loss)
+            return loss.detection(cause, .critical, with: loss.fate.objects(in: loss.queue.vhost))
         }
+        return losing + facts.queues.compactMap(detectionWithoutLoss)
+    }
+
+    /// A warning if the messages of a work queue are dead-lettered when they expire, or those of a delay queue will be
+    /// lost. A queue at its length limit is left to ``QueueFull``.
+    private static func detectionWithoutLoss(_ queue: QueueFacts) -> Detection? {
+        guard queue.reachedLimit == nil else { return nil }
+        let fate = queue.deadLetterFate
+        let canExpire = queue.role == .work && !fate.isLost && queue.rules.messageTTL != nil
+        let expiry = canExpire && queue.hasBacklogReachedTTL ? queue.ongoingUnread : nil
+        let willLose = queue.role == .delay && fate.isBroken && queue.latest.ready > 0
+        guard expiry != nil || willLose else { return nil }
+        return Self(queue, perSecond: expiry?.perSecond, loss: nil).detection(
+            .warning, queue.object, with: fate.objects(in: queue.id.vhost),
+            lasted: expiry.map { $0.end - $0.start } ?? 0, chart: (.ready, queue.ready))
+    }
+
+    private init(_ queue: QueueFacts, perSecond: Double?, loss: QueueLoss?) {
+        self.perSecond = perSecond
+        self.loss = loss
+        ttlSeconds = queue.ttl
+        fate = loss?.fate ?? queue.deadLetterFate
+        inPerSecond = queue.published.rate(over: queue.facts.patience)
+        outPerSecond = queue.delivered.rate(over: queue.facts.patience)
     }
 
     var size: Double { perSecond ?? 0 }
 
     var summary: String {
+        if let pastSummary = loss?.pastSummary { return pastSummary }
         guard let rate = perSecond?.messagesPerSecond else {
             return "its messages will be lost when they expire: \(fate.clause)"
         }
@@ -49,13 +62,10 @@ struct MessagesExpire: ProblemRule {
     }
 
     var evidence: [String] {
-        let hasAnyExpired = perSecond != nil
-        let ending = hasAnyExpired ? "; the rest are no longer in the queue." : "."
-        return [
-            "On average, \(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(ending)",
-            ttlSeconds.map { "Its message TTL is \($0.asAge)." }
-                ?? "It is a delay queue, whose messages have their own expiration.",
-        ]
+        let ending = perSecond == nil ? "." : "; the rest are no longer in the queue."
+        let rates = "On average, \(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(ending)"
+        let setting = ttlSeconds.map { "Its message TTL is \($0.asAge)." } ?? "Its messages have their own expiration."
+        return (loss?.evidence ?? [rates]) + [setting]
     }
 
     var remedies: [Remedy] {

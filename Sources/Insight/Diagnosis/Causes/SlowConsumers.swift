@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// Consumers process messages more slowly than they arrive, and this has lasted longer than any earlier burst.
 struct SlowConsumers: ProblemRule {
@@ -33,7 +34,7 @@ struct SlowConsumers: ProblemRule {
                 ready: queue.latest.ready, recentGrowth: queue.growth, period: backlog.period,
                 growthPerSecond: max(0, queue.ready.rate(over: backlog.period)), outPerSecond: backlog.outPerSecond,
                 consumers: queue.record.consumerCount ?? 0, starved: queue.starved, forecast: queue.forecast,
-                overflowPerSecond: queue.reachedLimit == nil ? nil : queue.unreadRate
+                overflowPerSecond: queue.reachedLimit == nil ? nil : queue.ongoingUnread?.perSecond
             ).detection(.warning, queue.object, lasted: backlog.seconds, chart: (.ready, queue.ready))
         }
     }

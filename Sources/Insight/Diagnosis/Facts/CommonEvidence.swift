@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// What becomes of a message that a queue dead-letters.
 enum DeadLetterFate: Hashable, Sendable {
@@ -55,19 +56,6 @@ enum DeadLetterFate: Hashable, Sendable {
             Remedy(
                 "Bind a queue to \(exchange)\(key.map { " with the key \($0)" } ?? ""), or set dead-letter-routing-key."
             )
-        }
-    }
-}
-
-enum QueueLimit: Hashable, Sendable {
-    case messages(Int)
-    case bytes(Int)
-
-    /// The limit with its unit, such as "1,000 messages".
-    var words: String {
-        switch self {
-        case .messages(let count): count.counting("message")
-        case .bytes(let count): Figures.bytes(count)
         }
     }
 }

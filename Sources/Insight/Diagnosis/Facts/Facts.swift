@@ -18,17 +18,19 @@ final class Facts {
     let wallClock: Seconds
     /// The general symptoms that earlier evaluations found.
     let symptoms: SymptomMemory
+    let balanceMemory: BalanceMemory
     /// See ``Diagnosis/findsCauses``.
     let findsCauses: Bool
     private let open: [Problem.Key: Problem]
     private var cachedQueues: [QueueID: QueueFacts] = [:]
 
     init(
-        _ observed: Observations, open: [Problem], symptoms: SymptomMemory, findsCauses: Bool, patience: Seconds,
+        _ observed: Observations, open: [Problem], symptoms: SymptomMemory, balanceMemory: BalanceMemory, findsCauses: Bool, patience: Seconds,
         waitLimits: WaitLimits, now: Seconds, wallClock: Seconds
     ) {
         self.observed = observed
         self.symptoms = symptoms
+        self.balanceMemory = balanceMemory
         self.findsCauses = findsCauses
         self.patience = patience
         self.periods = Periods(patience: patience)
@@ -40,6 +42,8 @@ final class Facts {
 
     /// How far apart in time the broker may have sampled the figures of one response.
     var lag: Seconds { observed.lag }
+
+    var timing: Balance.Timing { observed.broker?.statisticsInterval ?? 0 > 0 ? .sampled(lag: lag) : .live }
 
     /// The shortest window over which two separately sampled figures can be compared. It allows for one ``lag`` at each
     /// end.
@@ -160,6 +164,9 @@ final class Facts {
 
     lazy var deadLetterPolicies = PolicyIndex(
         observed.policies.filter { $0.definition["dead-letter-exchange"] != nil }, on: observed.capabilities)
+
+    lazy var balances = Balances(self)
+    lazy var uncountedQueues = balances.uncountedQueues(self)
 
     lazy var uncounted = UncountedTraffic.all(self)
 

@@ -60,7 +60,7 @@ extension QueueFacts {
         // The figures are sampled at different moments, so only a surplus that lasts counts.
         let atStart = surplus.values(from: surplus.span, to: max(0, surplus.span - facts.comparableTime)).max() ?? 0
         let atEnd = surplus.values(from: facts.comparableTime).min() ?? 0
-        return atEnd - atStart <= unreadSlack(over: surplus.span)
+        return atEnd - atStart <= timingError(over: surplus.span)
     }
 
     /// Whether a message can leave only by a counted delivery, or in a way that makes the queue shorter.

@@ -41,12 +41,6 @@ final class QueueFacts {
     private static let sameTrafficShare = 0.6
     /// The number of messages by which two counters may differ merely because they were sampled separately.
     private static let roundingSlack = 2
-    /// The discards that are ignored as noise: one in every `oneIn` deliveries, plus `constant`. Some deliveries are
-    /// requeued without being counted, as when a consumer restarts.
-    private static let discardNoise = (oneIn: 200, constant: 3)
-    /// The fractions of its message limit and byte limit at which a queue counts as full. They are below 1 because a
-    /// consumer may just have taken some messages.
-    private static let fullShare = (ofMessages: 0.95, ofBytes: 0.9)
     /// The priority that a quorum queue reports for messages that have none (RabbitMQ 4.3).
     private static let defaultPriority = "4"
 
@@ -84,6 +78,7 @@ final class QueueFacts {
 
     lazy var age = MessageAge(self)
 
+    var ttl: Seconds? { rules.messageTTL.map(Seconds.init(milliseconds:)) }
     var isServing: Bool { record.info?.isServing != false }
 
     // MARK: Consumers
@@ -133,9 +128,6 @@ final class QueueFacts {
     /// Whether the broker's counters are known to include all current deliveries of the queue.
     var isCounted: Bool { countedFor > 0 }
 
-    /// For how long its counters have been complete, so that a difference between them proves a loss.
-    var countersCompleteFor: Seconds { min(countedFor, facts.stableFor) }
-
     /// Whether its consumers hold scheduled tasks until these are due, so that only its ready messages are waiting.
     lazy var holdsScheduledTasks =
         Purpose.schedulingQueue.matches(id.name)
@@ -154,7 +146,6 @@ final class QueueFacts {
 
     lazy var waitingSymptom = WorkWaits(self)
     lazy var repeatingSymptom = WorkRepeats(self)
-    lazy var disappearingSymptom = MessagesDisappear(self)
 
     // MARK: Role
 
@@ -312,61 +303,41 @@ final class QueueFacts {
         return .noRoute(exchange: exchange, key: deadEnds.first?.key)
     }()
 
-    // MARK: Losses
+    /// Every queue that its dead letters may reach; nil if they cannot be followed.
+    lazy var balanceTargets: [QueueID]? = {
+        guard rules.deadLetterExchange != nil else { return [] }
+        return isNewerThanRouting ? nil : facts.routing?.balanceTargets(of: id, rules)
+    }()
 
-    /// By how many messages the change of ``StatsSample/unread`` over a window can be wrong. Its figures are sampled up
-    /// to ``Facts/lag`` apart, so the traffic of one lag at each end of the window may be miscounted.
-    func unreadSlack(over window: Seconds) -> Int {
+    // MARK: Balances
+
+    /// The balance of the queue alone. It misses the messages that have left without an ack, even as dead letters.
+    lazy var departures = balance(of: \.balanceFigures)
+    /// The part of ``departures`` that was never delivered: refused, expired or dropped at a limit.
+    lazy var undelivered = balance { ($0.published, $0.firstDeliveries, $0.ready) }
+    /// The part of ``departures`` that was delivered, and not acknowledged.
+    lazy var rejections = balance { ($0.firstDeliveries, $0.settled, $0.unacked + $0.keptBack) }
+
+    /// The messages that keep leaving the queue without being delivered; nil if none do.
+    var ongoingUnread: Loss? { undelivered?.loss.flatMap { facts.continues($0) ? $0 : nil } }
+    /// The messages that its consumers keep rejecting; nil if they do not.
+    var ongoingRejections: Loss? { rejections?.loss.flatMap { facts.continues($0) ? $0 : nil } }
+
+    /// The most messages by which figures that are sampled up to ``Facts/lag`` apart can misstate a window: the traffic
+    /// of one lag at each end.
+    func timingError(over window: Seconds) -> Int {
         let traffic = history.map { $0.published + $0.delivered }
         let trafficAtEnd = traffic.change(over: facts.lag)
         let trafficAtStart = (traffic.value(ago: window - facts.lag) ?? 0) - (traffic.value(ago: window) ?? 0)
         return trafficAtEnd + trafficAtStart + Self.roundingSlack
     }
 
-    /// The messages per second that are proven to leave the queue without being delivered, and the period that shows
-    /// it.
-    lazy var unread: (rate: Double, window: Seconds)? = {
-        let loss = facts.steadyRate(of: history.map(\.unread), slack: unreadSlack)
-        return loss.flatMap { $0.window <= countersCompleteFor ? $0 : nil }
-    }()
+    /// The limit at which the queue is full.
+    lazy var reachedLimit = rules.limitReached(
+        length: latest.ready + latest.keptBack, bytesEach: record.bytesPerMessage)
 
-    /// The messages per second that are proven to leave the queue without being delivered; nil if none are.
-    var unreadRate: Double? { unread?.rate }
-
-    /// The delivered messages per second that are proven to be rejected for good; nil if none are.
-    lazy var discardRate: Double? = {
-        // Deliveries and acks are sampled together. Only the unacknowledged count is from a different moment.
-        let discards = facts.steadyRate(of: history.map(\.discarded)) { window in
-            let mostHeld = history.values(from: window).map { $0.unacked + $0.keptBack }.max() ?? 0
-            let noise = delivered.change(over: window) / Self.discardNoise.oneIn + Self.discardNoise.constant
-            // The held messages can distort the count at both ends of the window.
-            return 2 * mostHeld + noise
-        }
-        guard let discards, discards.window <= countersCompleteFor else { return nil }
-        // The deliveries of a batch may be counted before it shows as held, so the newest samples alone prove nothing.
-        let samples = history.values(from: discards.window)
-        let lastingDiscards = history.values(from: facts.lag).map(\.discarded).min() ?? 0
-        guard lastingDiscards - (samples.first?.discarded ?? 0) > samples.map(\.unacked).max() ?? 0 else { return nil }
-        // A requeued message looks discarded until its next delivery. If the queue has had a backlog, such messages may
-        // still be waiting, so check that messages have really left the queue.
-        let removedWithoutAck = history.map { $0.published - $0.settled - $0.total }
-        let mayRequeue = ready.duration { $0 > 0 } >= discards.window
-        if mayRequeue, removedWithoutAck.rate(over: discards.window) < discards.rate / 2 { return nil }
-        return discards.rate
-    }()
-
-    /// The limit that the queue has reached. Being close counts too, because a consumer may just have taken messages.
-    lazy var reachedLimit: QueueLimit? = {
-        let length = Double(latest.ready + latest.keptBack)
-        if let limit = rules.maxLength, length >= (Self.fullShare.ofMessages * Double(limit)).rounded(.down) {
-            return .messages(limit)
-        }
-        guard let limit = rules.maxBytes, let bytes = record.info?.messageBytesReady, latest.ready > 0 else {
-            return nil
-        }
-        let bytesWithNextMessage = Double(bytes) * (1 + 1 / Double(latest.ready))
-        return bytesWithNextMessage >= Self.fullShare.ofBytes * Double(limit) ? .bytes(limit) : nil
-    }()
+    /// Whether each new message replaces the one before, because the queue is meant to hold only the latest value.
+    var keepsLatestValue: Bool { rules.maxLength == 1 && !rules.refusesWhenFull }
 
     /// When the queue will reach its limit if it goes on growing as it has; nil if it will not, or is full already.
     var forecast: Forecast? {

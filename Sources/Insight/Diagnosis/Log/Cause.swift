@@ -47,8 +47,8 @@ package struct Remedy: Sendable, Codable {
 /// Each rule has a file in `States`, `Symptoms` or `Causes`, and a case in ``Problem/Kind``.
 ///
 /// A new rule has its own file in the folder of its `Layer`, and a case of ``Problem/Kind``. Put the case before the
-/// kinds that the rule `explains`. A cause starts from a sign of `QueueFacts.waitingSymptom`, `repeatingSymptom` or
-/// `disappearingSymptom`. A new list needs a ``Source``, a ``Reading`` and its request in `Source+Reading.swift`.
+/// kinds that the rule `explains`. A cause starts from a sign of `QueueFacts.waitingSymptom` or `repeatingSymptom`, or from a
+/// ``QueueLoss``. A new list needs a ``Source``, a ``Reading`` and its request in `Source+Reading.swift`.
 protocol ProblemRule: Cause {
     static var kind: Problem.Kind { get }
     static var layer: Layer { get }
@@ -228,7 +228,7 @@ extension Problem {
         }
 
         /// Whether it is a symptom of a queue that is reported only if no other problem of that queue explains it.
-        package var isGeneral: Bool { [.workWaits, .workRepeats, .messagesDisappear].contains(self) }
+        package var isGeneral: Bool { [.workWaits, .workRepeats].contains(self) }
 
         /// Whether it keeps messages waiting, and its own text does not give their age.
         var isAboutWaiting: Bool {
@@ -236,8 +236,8 @@ extension Problem {
                 .contains(self)
         }
 
-        /// Whether it is a loss that depends on routes and policies, so that it cannot predate their change.
-        var followsFromTopology: Bool {
+        /// Whether it is about lost messages. A loss depends on routes and policies, so it cannot predate their change.
+        package var losesMessages: Bool {
             [.deadLettersLost, .messagesExpire, .messagesDisappear, .queueFull, .unroutable, .shovelWithoutTarget]
                 .contains(self)
         }

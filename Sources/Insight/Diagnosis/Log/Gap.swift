@@ -69,10 +69,15 @@ package enum Gap: Hashable, Sendable, Codable {
     case undecided([BrokerObject])
     /// These queues have consumers whose deliveries the broker does not count.
     case deliveriesNotCounted(Queues)
-    /// These queues may drop messages, but a node has just left or joined, so their counters cannot prove a loss yet.
+    /// A node has just left or joined, so the counters of these queues cannot prove a loss yet.
     case countersUnsettled(Queues)
+<<<<<<< HEAD
     /// There are signs that publishes reach no exchange, but the broker's counters cannot prove it.
     case publishesUnaccounted(reason: String)
+=======
+    /// The messages of these queues cannot be added up for another reason.
+    case notCounted(Queues, BalanceSheet.Obstacle)
+>>>>>>> c4375bd1 (Diagnosis: let one balance decide whether messages are lost)
     /// The default exchange counts messages as dropped that may be direct replies.
     case directReplies(vhosts: [String])
     /// The destinations of these running shovels are unknown, because the user may not read the shovels' definitions.
@@ -165,8 +170,12 @@ package enum Gap: Hashable, Sendable, Codable {
         case .observedBriefly(_, let ids?): (ids.count == 1 ? "queue " : "queues ") + ids.map(\.name).listed
         case .suspectsUnread(let queues), .observedBriefly(let queues, nil): queues.countText
         case .undecided(let objects): objects.map { "\($0.type.rawValue) \($0.title)" }.listed
+<<<<<<< HEAD
         case .deliveriesNotCounted(let queues), .countersUnsettled(let queues): "losses in \(queues.countText)"
         case .publishesUnaccounted: "whether all publishes reach an exchange"
+=======
+        case .deliveriesNotCounted(let queues), .countersUnsettled(let queues), .notCounted(let queues, _): "losses in \(queues.countText)"
+>>>>>>> c4375bd1 (Diagnosis: let one balance decide whether messages are lost)
         case .directReplies: "unroutable messages of the default exchange"
         case .shovelTargetsUnknown(let ids):
             (ids.count == 1 ? "the target of shovel " : "the targets of shovels ") + ids.map(\.name).listed
@@ -204,8 +213,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .suspectsUnread: "the history is still being read"
         case .observedBriefly: "observed too briefly to judge whether the messages are being finished"
         case .undecided: "observed too briefly to rule out a problem"
-        case .countersUnsettled: "a node has just left or joined, so their counters do not add up yet"
-        case .deliveriesNotCounted: "the broker does not report deliveries over AMQP 1.0 and MQTT, or to a local shovel"
+        case .notCounted(_, let obstacle): obstacle.reason
+        case .countersUnsettled: BalanceSheet.Obstacle.nodeChange.reason
+        case .deliveriesNotCounted: BalanceSheet.Obstacle.otherConsumers.reason
         }
     }
 
@@ -234,6 +244,7 @@ package enum Gap: Hashable, Sendable, Codable {
             return .observedBriefly([vhost: count], ids: ids?.filter { $0.vhost.exact == vhost.exact })
         case .deliveriesNotCounted(let queues): return queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
         case .countersUnsettled(let queues): return queues[vhost].map { .countersUnsettled([vhost: $0]) }
+        case .notCounted(let queues, let obstacle): return queues[vhost].map { .notCounted([vhost: $0], obstacle) }
         case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients,
             .overdue, .detailsFailed, .clientsUnread, .repeated, .withoutFigures, .nodesHidden, .diskUnknown,
             .lostFollowers, .pastUnknown, .visitorsUnknown, .unusedLimits, .metricsUnusable, .clientsUntraceable,
@@ -370,15 +381,16 @@ package enum Gap: Hashable, Sendable, Codable {
     private static func ofCounters(_ facts: Facts) -> [Gap] {
         let observed = facts.observed
         var gaps: [Gap] = []
-        let droppingQueues = facts.queues.filter { $0.rules.messageTTL != nil || $0.reachedLimit != nil }
-        let hasNodeJustLeftOrJoined = facts.stableFor < facts.periods.recent
-        if hasNodeJustLeftOrJoined, !droppingQueues.isEmpty {
-            gaps.append(.countersUnsettled(Queues(droppingQueues.map(\.id))))
+        for obstacle in BalanceSheet.Obstacle.allCases {
+            guard let queues = facts.uncountedQueues[obstacle] else { continue }
+            switch obstacle {
+            // That is a gap of its own.
+            case .noStatistics: break
+            case .otherConsumers: gaps.append(.deliveriesNotCounted(queues))
+            case .nodeChange: gaps.append(.countersUnsettled(queues))
+            case .otherPublishers, .deadLetterRoute, .brief, .unread: gaps.append(.notCounted(queues, obstacle))
+            }
         }
-        let uncountedQueues = droppingQueues.filter { queue in
-            (queue.record.consumers ?? []).contains { !$0.isCounted }
-        }
-        if !uncountedQueues.isEmpty { gaps.append(.deliveriesNotCounted(Queues(uncountedQueues.map(\.id)))) }
         let shovels = observed.shovels.filter(\.value.hidesItsTarget).keys.sorted()
         if !shovels.isEmpty { gaps.append(.shovelTargetsUnknown(shovels)) }
         if let gap = MissingExchange.gap(facts) { gaps.append(gap) }

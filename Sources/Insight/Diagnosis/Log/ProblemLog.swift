@@ -21,6 +21,9 @@ package struct ProblemLog: Sendable, Codable {
     package private(set) var uncounted: [QueueID: UncountedTraffic] = [:]
     /// The protocols of connected clients whose messages are missing from the broker's totals.
     package private(set) var uncountedProtocols: [String] = []
+    /// What has become of the recent messages. Nil until the queues have been read, and in recordings from before
+    /// version 0.6.
+    package private(set) var balance: BalanceSheet?
     /// Whether the first check is complete: the broker has answered or refused the requests for all lists, and for all
     /// queues that looked suspicious.
     /// Once true, it stays true.
@@ -29,7 +32,7 @@ package struct ProblemLog: Sendable, Codable {
     package private(set) var revision = 0
 
     private enum CodingKeys: CodingKey {
-        case open, notChecked, roles, ages, uncounted, uncountedProtocols, hasLooked, revision
+        case open, notChecked, roles, ages, uncounted, uncountedProtocols, balance, hasLooked, revision
     }
 
     package init() {}
@@ -58,8 +61,10 @@ package struct ProblemLog: Sendable, Codable {
         sortOpenProblems()
         linkToCauses(slack: facts.periods.recent)
         let hasCoverageChanged = updateCoverage(facts)
+        let sheet = facts.canApply(.messagesDisappear) ? BalanceSheet(facts, problems: open) : nil
+        let hasBalanceChanged = exchange(&balance, with: sheet) != sheet
         // The figures of an open problem may change at every evaluation, so they are not compared.
-        if hadProblems || !open.isEmpty || hasCoverageChanged { revision += 1 }
+        if hadProblems || !open.isEmpty || hasCoverageChanged || hasBalanceChanged { revision += 1 }
     }
 
     /// Ends the problems that their rules no longer find, or keeps them open until that is certain.

@@ -55,6 +55,9 @@ package struct Verdict: Sendable {
     /// The parts of the broker that were not checked, and why. Empty only if everything was checked.
     package let notChecked: [Gap]
 
+    /// Nil until the queues have been read.
+    package let balance: BalanceSheet?
+
     /// The gaps that rule out calling the broker healthy. Those that will not go away by themselves come first.
     package var blindSpots: [Gap] {
         let gaps = notChecked.filter(\.isEssential)
@@ -83,6 +86,7 @@ package struct Verdict: Sendable {
         alarms = lines.filter { $0.severity > .info }
         notes = lines.filter { $0.severity == .info }
         muted = Self.lines(entries.filter(\.isMuted).map(\.problem))
+        balance = log.balance?.narrowed(to: vhost)
         if let vhost {
             notChecked = log.notChecked.compactMap { $0.narrowed(to: vhost) }
         } else {

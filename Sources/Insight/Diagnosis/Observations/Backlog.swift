@@ -1,4 +1,5 @@
 package import WarrenManagementModel
+import WarrenTopology
 
 /// The newest counts of a queue and their trend, as the screen shows them. Problems quote these figures, so that the
 /// words of a problem and the row of its queue agree.

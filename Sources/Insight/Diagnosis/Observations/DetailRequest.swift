@@ -116,8 +116,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
             return rank.map { Suspect(id: id, rank: $0, isUnread: record.askedAt == nil) }
         }
-        let workQueues = workQueuesOfHeldTasks(facts) + workQueuesOfRetries(facts)
-        return (rankedSuspects + workQueues + otherSuspects).uniqued(on: \.id)
+        let workQueues = workQueuesOfHeldTasks(facts) + workQueuesOfRetries(facts) + targetsOfBalances(facts)
+        return (workQueues + rankedSuspects + otherSuspects).uniqued(on: \.id)
     }
 
     /// When to read an object alone because its list repeats itself; nil if there is no need. On an idle broker once is
@@ -203,6 +203,14 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             .map { Suspect(id: $0.id, rank: .troubled, isUnread: true) }
     }
 
+    /// The dead-letter queues, even empty ones, whose history shows whether the messages of their sources have arrived.
+    private static func targetsOfBalances(_ facts: Facts) -> [Suspect] {
+        guard facts.canApply(.messagesDisappear) else { return [] }
+        return facts.balances.targetsWithoutHistory.map {
+            Suspect(id: $0, rank: .troubled, isUnread: facts.observed.queues[$0]?.askedAt == nil)
+        }
+    }
+
     /// Ranks a queue that is listed with its full statistics; nil if it need not be read. Reading it fetches the
     /// samples that the broker has stored. They are needed only once, and only if the console's own history does not
     /// cover that time.
@@ -219,8 +227,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         if latest.total > 0 { return latest.unacked > 0 ? .holding : .troubled }
         let hasSuspiciousCounters = latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0
         if hasSuspiciousCounters { return .changed }
-        let hasPublishingStopped = latest.published > 0 && record.info?.messageStats?.publish?.rate == 0
-        return hasPublishingStopped && !record.isExclusive ? .idle : nil
+        // Its counters add up, but its history is needed for the totals and to see that a publisher has stopped.
+        return latest.published > 0 && !record.isExclusive ? .idle : nil
     }
 
     /// Ranks a queue of which only the counts are listed; nil if it need not be read. The queue is read when its counts

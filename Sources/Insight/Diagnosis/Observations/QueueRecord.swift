@@ -1,4 +1,5 @@
 import WarrenManagementModel
+import WarrenTopology
 
 /// All that was seen of one queue.
 struct QueueRecord: Sendable {
@@ -21,6 +22,8 @@ struct QueueRecord: Sendable {
     /// The queue with its statistics, and when it was read.
     private(set) var info: QueueInfo?
     private(set) var readAt: Seconds?
+    /// The average size of its messages when it last had ready ones.
+    private(set) var bytesPerMessage: Double?
     /// The connection of an exclusive queue, once the queue was read by itself.
     private(set) var owner: String?
     private(set) var screening: Screening?
@@ -108,6 +111,7 @@ struct QueueRecord: Sendable {
         record(settings: queue, on: broker)
         if oldRules != nil, oldRules != rules { rulesChangedAt = now }
         info = queue
+        bytesPerMessage = queue.bytesPerReadyMessage ?? bytesPerMessage
         readAt = now
         owner = queue.owner?.name ?? owner
         if let sample = StatsSample(queue) {

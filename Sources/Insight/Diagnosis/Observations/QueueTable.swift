@@ -25,6 +25,8 @@ struct QueueTable: Sendable {
     private(set) var isScreened = false
     /// The groups of two or more queues whose names follow one pattern, such as `reply.*`, by vhost and pattern.
     private(set) var families: [ObjectID: Family] = [:]
+    /// How many queues each vhost has.
+    private(set) var countsByVhost: [String: Int] = [:]
     /// When the first list of queues was read.
     private(set) var firstListedAt: Seconds?
     /// When the settings of all queues were last stored.
@@ -214,7 +216,10 @@ struct QueueTable: Sendable {
     /// Called after each list of queues or counts, to update the families and record their sizes.
     private mutating func finishList(hasSameQueues: Bool, at now: Seconds) {
         firstListedAt = firstListedAt ?? now
-        if !hasSameQueues { regroupFamilies() }
+        if !hasSameQueues {
+            regroupFamilies()
+            countsByVhost = Dictionary(ids.lazy.map { ($0.vhost, 1) }, uniquingKeysWith: +)
+        }
         for index in families.values.indices {
             let size = families.values[index].members.count
             families.values[index].sizes.append(size, at: now)

@@ -25,6 +25,10 @@ struct StatsSample: Hashable, Sendable {
     var total: Int { ready + unacked + keptBack }
     var firstDeliveries: Int { delivered - redelivered }
     var unroutable: Int { dropped + returned }
+    /// What was published, what was finished and what is still there.
+    var balanceFigures: (entered: Int, left: Int, held: Int) { (published, settled, total) }
+    /// Rises by one for each message that leaves a queue without an ack.
+    var missing: Int { published - settled - total }
     /// Rises by one for each message that leaves a queue without ever being delivered.
     var unread: Int { published - firstDeliveries - ready }
     /// Rises by one for each delivered message that is neither acknowledged nor delivered again.
@@ -129,11 +133,7 @@ extension Timeline<StatsSample> {
             // The newest sample is between 0 and one step old.
             let time = now - step * (Seconds(index) + 0.5)
             guard time < cutoff else { break }
-            var sample = StatsSample { name in
-                // The values are newest first. If a figure has too few, its oldest value is used.
-                guard let series = past.figures[name] else { return nil }
-                return index < series.count ? series[index] : series.last
-            }
+            var sample = StatsSample { past[$0, at: index] }
             adjust(&sample)
             record(sample, at: time)
         }

@@ -10,11 +10,13 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
 
     /// After a longer gap than this, the earlier values are dropped, because anything may have happened in between.
     static var maxGap: Seconds { 120 }
-    private static var maxRows: Int { 100 }
+    private static var maxRows: Int { 140 }
     private static var maxAge: Seconds { 3_600 }
     /// When old rows are dropped to save space, the remaining rows are at least `age * resolution` apart: one minute at
     /// an age of 16 minutes.
     private static var resolution: Double { 1.0 / 16 }
+    /// A balance needs a row from every one of the broker's sampling intervals, for as long as it looks back.
+    private static var denseRows: (maxSpacing: Seconds, maxAge: Seconds) { (9, 600) }
 
     /// The values and the times at which they were seen, oldest first.
     private(set) var rows: [Row] = []
@@ -45,7 +47,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         var lastKeptTime = -Seconds.infinity
         rows = rows.filter { row in
             let age = now - row.until
-            let minSpacing = age * Self.resolution
+            let maxSpacing = age < Self.denseRows.maxAge ? Self.denseRows.maxSpacing : .infinity
+            let minSpacing = Swift.min(age * Self.resolution, maxSpacing)
             guard age < Self.maxAge, row.until - lastKeptTime >= minSpacing else { return false }
             lastKeptTime = row.until
             return true

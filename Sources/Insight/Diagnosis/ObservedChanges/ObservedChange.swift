@@ -45,7 +45,7 @@ extension Problem {
         guard !news.isEmpty else { return }
         precedingChanges = (precedingChanges + news).sorted { $0.seenAt < $1.seenAt }.suffix(Self.maxCitedChanges)
         let causes = precedingChanges.filter { $0.mayCauseLoss && foundAt - $0.seenAt < facts.periods.long }
-        guard kind.followsFromTopology, let cause = causes.last, begin < cause.seenAt else { return }
+        guard kind.losesMessages, let cause = causes.last, begin < cause.seenAt else { return }
         begin = cause.seenAt
         isBeginKnown = true
     }

@@ -75,4 +75,12 @@ package struct KeptCounters: Hashable, Sendable, Codable {
 
     /// The metrics in `figures` may have different numbers of samples.
     package init(figures: [String: [Int]]) { self.figures = figures }
+
+    /// One sample of a metric, from 0 to ``QueueCounts/maxCount``. A metric that has too few repeats its oldest, and one
+    /// that is missing is 0.
+    package subscript(name: String, at index: Int) -> Int {
+        let series = figures[name] ?? []
+        let value = series.indices.contains(index) ? series[index] : series.last
+        return min(max(value ?? 0, 0), QueueCounts.maxCount)
+    }
 }

@@ -309,6 +309,10 @@ extension BrokerTrait {
     /// - Source: measured on RabbitMQ 4.3.6
     package static let countsOnlyAMQP091 = BrokerTrait(rabbitMQ: .all)
 
+    /// A dead letter does not count as a publish to the queue that it reaches.
+    /// - Source: measured on RabbitMQ 3.13.7 and 4.3.6
+    package static let omitsArrivingDeadLetters = BrokerTrait(rabbitMQ: .all)
+
     /// It counts the unroutable messages of each exchange.
     /// - Source: LavinMQ 2.9.1's recorded answers
     package static let exchangesCountUnroutable = BrokerTrait(lavinMQ: .all)

@@ -30,6 +30,13 @@ package struct DiagnosisPanel: ListPanel {
 
     package init() {}
 
+    package static func headerRows(_ state: any PanelContext) -> Int { BalanceView(state)?.rows ?? 0 }
+
+    package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        if state.list.opened == nil { BalanceView(state)?.draw(&canvas) }
+        ObjectListView.draw(state, &canvas)
+    }
+
     package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
         document.add(
             "diagnosis", Check(state.monitor, muting: state.muting, vhost: state.pageRequest.vhost).document)

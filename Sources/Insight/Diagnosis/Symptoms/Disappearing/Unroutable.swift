@@ -6,7 +6,7 @@ import WarrenTopology
 ///
 /// The broker counts them per virtual host and per channel, but not per exchange. An exchange is blamed if it routes
 /// fewer messages than it receives. Routing to several queues can hide that.
-struct Unroutable: ProblemRule {
+struct Unroutable: ProblemRule, LossBeforeQueues {
     static let kind = Problem.Kind.unroutable
     static let layer = Layer.symptom(.disappearing)
     static let needs: [Source] = [.vhosts, .channels]
@@ -36,6 +36,7 @@ struct Unroutable: ProblemRule {
     /// Whether the drops may be intended, as when a publisher emits events that need not have a subscriber.
     let mayBeIntended: Bool
     var libraries: [ClientLibrary] = []
+    var lostCount = 0
 
     private typealias Exchange = Observations.Tracked<ExchangeInfo>
 
@@ -78,7 +79,8 @@ struct Unroutable: ProblemRule {
     private static func detections(in vhost: Observations.Tracked<VhostInfo>, _ facts: Facts) -> [Detection] {
         let name = vhost.info.name
         let counter = vhost.history.map(\.unroutable)
-        guard let (rate, window) = facts.steadyRate(of: counter, slack: { _ in toleratedMessages }) else { return [] }
+        let steadyRise = facts.steadyRate(of: counter, slack: { _ in toleratedMessages })
+        guard let (rate, window) = steadyRise ?? facts.rateOfBursts(in: counter) else { return [] }
         let allExchanges = facts.observed.exchanges.values.filter { $0.info.vhost.exact == name.exact }
         let exchanges = allExchanges.filter { ($0.history.last?.published ?? 0) > 0 }
         // Without the exchanges' counters, a loss cannot be told from events that are dropped on purpose.
@@ -183,6 +185,9 @@ struct Unroutable: ProblemRule {
             hasBindings: hasBindings,
             mayBeIntended: exchange?.type.map(subscriptionTypes.contains) ?? true)
         cause.libraries = facts.libraries(of: cause.clients)
+        // The vhost's counter may include the messages of other exchanges.
+        let ownShare = min(1, perSecond / loss.rate)
+        cause.lostCount = Int(ownShare * Double(loss.counter.change(over: Balance.span)))
         let boundQueues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
             BrokerObject.queue($0.destinationID)
         }
@@ -245,6 +250,8 @@ struct Unroutable: ProblemRule {
     }
 
     var size: Double { perSecond }
+
+    var how: String { isReturned ? "matched no binding, and were returned" : "matched no binding" }
 
     var summary: String {
         let from = clients.isEmpty ? "" : " from \(clients.map(\.name).distinctNames.listed)"

@@ -6,7 +6,7 @@ import WarrenTopology
 struct QueueFull: ProblemRule {
     static let kind = Problem.Kind.queueFull
     static let layer = Layer.symptom(.nearingLimit)
-    static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear, .unconfirmed, .connectionChurn]
+    static let explains: Set<Problem.Kind> = [.deadLettersArriving, .unconfirmed, .connectionChurn]
 
     /// A queue counts as having been full for as long as it has held at least this share of its current messages.
     private static let stillFullShare = 0.9
@@ -19,65 +19,57 @@ struct QueueFull: ProblemRule {
     let head: QueueHead
     /// The deliveries per second; nil if deliveries are not counted.
     let outPerSecond: Double?
-    var publishers = RefusedPublishers()
+    /// Nil if the overflow is dead-lettered, or no balance shows it.
+    let loss: QueueLoss?
+    /// Whether the queue is full at the moment, and not only in bursts.
+    let isFull: Bool
+    private(set) var publishers = RefusedPublishers()
 
-    /// Finds the queues at their limit that are overflowing or have stayed full. Buffers are meant to be full, so they
-    /// are skipped.
+    /// Finds the queues that lose messages at their limit, and those that are overflowing or have stayed full. Buffers
+    /// are meant to be full, so they are skipped.
     static func find(in facts: Facts) -> [Detection] {
-        facts.queues.compactMap { queue in
-            guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
-            let overflowRate = overflowRate(of: queue, facts)
-            let fullFor = queue.ready.duration { Double($0) >= stillFullShare * Double(queue.latest.ready) }
-            let hasStayedFull = queue.latest.ready > 0 && fullFor >= facts.periods.recent
-            guard overflowRate != nil || hasStayedFull else { return nil }
-            var cause = Self(
-                limit: limit, perSecond: overflowRate, refuses: queue.rules.refusesWhenFull, fate: queue.deadLetterFate,
-                head: queue.head,
-                outPerSecond: queue.isCounted ? queue.delivered.rate(over: facts.patience) : nil)
-            if cause.refuses, overflowRate != nil, queue.role != .deadLetters {
-                cause.publishers = RefusedPublishers(in: queue.id.vhost, facts)
-            }
-            var others = cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost)
-            // Connections that come and go are reported with their vhost, which links them to this problem.
-            if cause.publishers.reconnecting != nil { others.append(BrokerObject(.vhost, queue.id.vhost)) }
-            return cause.detection(
-                cause.severity(of: queue), queue.object, with: others, lasted: fullFor,
-                chart: (.ready, queue.ready))
+        let losing = facts.balances.losses.compactMap { loss -> Detection? in
+            guard let limit = loss.reason.limit, let queue = facts.queue(loss.queue) else { return nil }
+            let cause = Self(queue, limit: limit, perSecond: loss.perSecond, loss: loss)
+            return loss.detection(cause, cause.severity(of: queue), with: cause.objects(of: queue))
+        }
+        return losing + facts.queues.compactMap(detectionWithoutLoss)
+    }
+
+    private static func detectionWithoutLoss(_ queue: QueueFacts) -> Detection? {
+        guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
+        let overflowRate = queue.ongoingUnread?.perSecond
+        let fullFor = queue.ready.duration { Double($0) >= stillFullShare * Double(queue.latest.ready) }
+        let hasStayedFull = queue.latest.ready > 0 && fullFor >= queue.facts.periods.recent
+        guard overflowRate != nil || hasStayedFull else { return nil }
+
+        let cause = Self(queue, limit: limit, perSecond: overflowRate, loss: nil)
+        return cause.detection(
+            cause.severity(of: queue), queue.object, with: cause.objects(of: queue), lasted: fullFor,
+            chart: (.ready, queue.ready))
+    }
+
+    private init(_ queue: QueueFacts, limit: QueueLimit, perSecond: Double?, loss: QueueLoss?) {
+        self.limit = limit
+        self.perSecond = perSecond
+        self.loss = loss
+        refuses = queue.rules.refusesWhenFull
+        fate = loss?.fate ?? queue.deadLetterFate
+        head = queue.head
+        isFull = queue.reachedLimit != nil
+        outPerSecond = queue.isCounted ? queue.delivered.rate(over: queue.facts.patience) : nil
+        if refuses, perSecond != nil, queue.role != .deadLetters {
+            publishers = RefusedPublishers(in: queue.id.vhost, queue.facts)
         }
     }
 
-    /// The messages per second that a full queue loses or refuses; nil if no counter shows any.
-    private static func overflowRate(of queue: QueueFacts, _ facts: Facts) -> Double? {
-        // `unread` counts the messages that were published, but were neither delivered nor are still in the queue.
-        let unread = queue.history.map(\.unread)
-        // Also look for a single burst of overflow, which would not show as a steady rate.
-        let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first { window in
-            guard window <= queue.countersCompleteFor else { return false }
-            let samplingError = queue.unreadSlack(over: window)
-            return unread.change(over: window) > samplingError
-        }
-        // Rule out a purge: it can remove more messages than were published in the window, whereas an overflow cannot.
-        var burstRate: Double?
-        if let burstWindow, queue.published.change(over: burstWindow) >= unread.change(over: burstWindow) {
-            burstRate = unread.rate(over: burstWindow)
-        }
-        let deadLetterRate = deadLetterOverflowRate(of: queue, facts)
-        return queue.unreadRate ?? burstRate ?? deadLetterRate
+    /// The other objects that take part in the problem.
+    private func objects(of queue: QueueFacts) -> [BrokerObject] {
+        guard refuses else { return fate.objects(in: queue.id.vhost) }
+        // Connections that come and go are reported with their vhost, which links them to this problem.
+        return publishers.reconnecting == nil ? [] : [BrokerObject(.vhost, queue.id.vhost)]
     }
 
-    /// The messages per second that overflow a full dead-letter queue; nil for any other queue, or if none overflow.
-    private static func deadLetterOverflowRate(of queue: QueueFacts, _ facts: Facts) -> Double? {
-        guard queue.role == .deadLetters else { return nil }
-        // Arriving dead letters are not counted as publishes, so add up what the source queues lose instead.
-        // That is the rate of a source's rejected messages, or else of those that leave it without being delivered.
-        let arrivalRate = queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +)
-        // If they arrive and the queue gets no longer, just as many must be overflowing.
-        guard arrivalRate > 0, queue.ready.change(over: facts.periods.recent) == 0 else { return nil }
-        return arrivalRate
-    }
-
-    /// Whether the queue has a length limit of 1 and replaces its message. Such a queue is meant to hold only the
-    /// latest value, or a token.
     private var keepsLatest: Bool { limit == .messages(1) && !refuses }
 
     /// Critical if the overflow loses messages, a warning if they are dead-lettered or their publishers can notice the
@@ -115,7 +107,8 @@ struct QueueFull: ProblemRule {
 
     var summary: String {
         if keepsLatest { return "keeps only its latest message" }
-        let full = "full at \(limit.words): "
+        if let pastSummary = loss?.pastSummary { return pastSummary }
+        let full = "\(isFull ? "full at" : "keeps filling up to") \(limit.words): "
         guard let rate = perSecond?.perSecond else {
             return full
                 + (refuses
@@ -128,8 +121,9 @@ struct QueueFull: ProblemRule {
 
     var evidence: [String] {
         guard !keepsLatest else { return ["Its length limit is 1, so each new message replaces the one before."] }
-        return [
-            perSecond.map { "Arrivals exceed deliveries by \($0.perSecond), yet the queue does not grow." },
+        let excess = perSecond.map { "Arrivals exceed deliveries by \($0.perSecond), yet the queue does not grow." }
+        let sum = loss?.evidence ?? [excess].compactMap { $0 }
+        return sum + [
             outPerSecond.map {
                 $0 > 0
                     ? "Its consumers take \($0.perSecond) on average, which is too slow."

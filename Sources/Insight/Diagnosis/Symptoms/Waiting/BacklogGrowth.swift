@@ -1,4 +1,5 @@
 import WarrenManagementModel
+import WarrenTopology
 
 /// Consumers take messages, and yet the number of ready messages has been growing for longer than in any earlier burst.
 struct BacklogGrowth: Sendable {
@@ -34,7 +35,7 @@ struct BacklogGrowth: Sendable {
         }
         self.period = period
         // If more messages expire than the backlog gains, the problem is the loss of messages and not the backlog.
-        if queue.reachedLimit == nil, let expiring = queue.unreadRate, expiring > ready.rate(over: period) {
+        if queue.reachedLimit == nil, let expiring = queue.ongoingUnread?.perSecond, expiring > ready.rate(over: period) {
             return nil
         }
 

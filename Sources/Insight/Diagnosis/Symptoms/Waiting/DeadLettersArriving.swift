@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// A dead-letter queue or an error queue is filling.
 struct DeadLettersArriving: ProblemRule {
@@ -99,7 +100,7 @@ struct DeadLettersArriving: ProblemRule {
         }
         let sources = queue.failingSources
         let provenOrigins = sources.compactMap { source -> (rate: Double, origin: Origin)? in
-            guard let lossRate = source.discardRate ?? source.unreadRate else { return nil }
+            guard let lossRate = (source.ongoingRejections ?? source.ongoingUnread)?.perSecond else { return nil }
             let reason = lossReason(of: source)
             // A source cannot account for more dead letters than arrive here.
             let sourceShare = share(min(lossRate, rate), of: source)
@@ -111,7 +112,7 @@ struct DeadLettersArriving: ProblemRule {
     }
 
     private static func lossReason(of source: QueueFacts) -> Origin.Reason {
-        if source.discardRate != nil { return .rejected }
+        if source.ongoingRejections != nil { return .rejected }
         return source.reachedLimit != nil ? .overflowed : .expired
     }
 

@@ -122,7 +122,7 @@ struct DelayStandstill: Sendable {
         // Expired messages leave without being delivered, which `unread` counts. It is derived from figures that are
         // sampled at different moments, so it fluctuates by up to `slack`.
         let departures = queue.history.map(\.unread)
-        let slack = queue.unreadSlack(over: facts.lag)
+        let slack = queue.timingError(over: facts.lag)
         let sinceLastDeparture = departures.duration { $0 >= queue.latest.unread - slack }
         // A late response with older figures makes the queue look shorter by what was published in between.
         let sinceShorter = queue.ready.notFallenFor(byMoreThan: queue.published.change(over: facts.lag))
@@ -131,7 +131,7 @@ struct DelayStandstill: Sendable {
         let length = queue.ready.value(ago: seconds + facts.lag) ?? 0
         let rate = queue.published.rate(over: seconds)
         let totalDepartures = queue.latest.unread - (departures.value(ago: departures.span) ?? 0)
-        let hasFlowed = totalDepartures > Self.flowMargin * queue.unreadSlack(over: departures.span) && rate > 0
+        let hasFlowed = totalDepartures > Self.flowMargin * queue.timingError(over: departures.span) && rate > 0
         usualSeconds = earlier?.usualSeconds ?? (hasFlowed ? Double(length) / rate : nil)
 
         guard seconds >= facts.scaled(Self.minTime) else { return nil }

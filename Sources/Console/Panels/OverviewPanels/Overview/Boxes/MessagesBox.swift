@@ -4,6 +4,7 @@ import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenMonitor
 import WarrenPanelKit
+import WarrenReports
 import WarrenTerminal
 
 /// The broker's publish rate, delivery rate and number of ready messages.
@@ -54,6 +55,9 @@ struct MessagesBox: BoxView {
             notes.append(readyText)
         }
         if let scope { notes.append(scope) }
+        if isDrawnAsList, let totals = state.verdict.balance?.totals {
+            notes.insert("lost \(totals.lost.grouped) in \(totals.period)", at: totals.lost > 0 ? notes.endIndex : 0)
+        }
         let protocols = monitor.problems.uncountedProtocols
         if !protocols.isEmpty {
             notes.append("\(protocols.count == 1 ? protocols[0] : "other protocols") not counted")
@@ -63,7 +67,7 @@ struct MessagesBox: BoxView {
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         if let placeholderText = monitor.overview.placeholderText { return canvas.putEmpty(placeholderText) }
-        let area = Rect(canvas.size)
+        var area = Rect(canvas.size)
         let axis = state.trafficAxis
         if let reason = monitor.noRatesReason {
             let reasonLines = TextWidth.wrap("No rates: " + reason, area.columns, limit: 2)
@@ -71,11 +75,19 @@ struct MessagesBox: BoxView {
             return backlog.draw(in: area.below(reasonLines.count), axis: axis, &canvas)
         }
         guard area.rows > wantedRows else { return Plot.list([rates, backlog], in: area, &canvas) }
+        area = area.top(area.rows - 1)
+        canvas.put(balance(fitting: area.columns), row: area.rows)
         // The backlog's chart takes two fifths of the height. Without a chart, its figure needs a single row.
         let hasBacklogChart = area.rows >= Self.minRowsForBacklogChart && !backlog.isConstant
         let backlogRows = hasBacklogChart ? area.rows * 2 / 5 : 1
         rates.draw(in: area.top(area.rows - backlogRows), axis: axis, &canvas)
         backlog.draw(in: area.below(area.rows - backlogRows), axis: axis, &canvas)
+    }
+
+    /// What has become of the recent messages.
+    private func balance(fitting columns: Int) -> [Phrase] {
+        guard let totals = state.verdict.balance?.totals else { return [("losses not counted", .dim)] }
+        return state.phrases(of: totals, fitting: columns, after: [("last \(totals.period)", .dim)])
     }
 
     /// The chart of publishes and deliveries. The other rates are added as remarks if they are above zero.

@@ -1,0 +1,197 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// The balances of all queues. This is the only place that decides whether a queue loses messages; the rules explain it.
+struct Balances {
+    /// Chooses the figures of a sample that a balance adds up.
+    typealias Figures = (StatsSample) -> (entered: Int, left: Int, held: Int)
+
+    /// What one group, or one queue that messages leave only with an ack, adds up to.
+    struct Entry {
+        let queues: [QueueID]
+        let balance: Balance
+        /// The messages that are missing without being lost, because they were purged or their queue is meant to drop
+        /// them.
+        var removed: Int
+        var lost = 0
+        /// The dead letters that are counted as publishes again in the queues that they reach.
+        var passedOn = 0
+    }
+
+    private(set) var entries: [Entry] = []
+    /// The losses of the last ten minutes, except for the intended ones.
+    private(set) var losses: [QueueLoss] = []
+    /// The queues whose sum cannot be made.
+    private(set) var uncounted: [QueueID: BalanceSheet.Obstacle] = [:]
+    /// The dead-letter targets whose history is shorter than that of their sources.
+    private(set) var targetsWithoutHistory: [QueueID] = []
+    /// The targets of each queue in a group.
+    fileprivate var routes: [QueueID: [QueueID]] = [:]
+
+    init(_ facts: Facts) {
+        let queues = facts.queues.filter(\.hasRecentFigures)
+        let sources = queues.filter { $0.departures?.loss != nil && !$0.passesDeadLettersOn }
+        let (groups, unfollowed) = QueueGroup.all(from: sources.map(\.id)) { id in
+            facts.queue(id).flatMap { $0.obstacle == nil ? $0.balanceTargets : nil }
+        }
+        for id in unfollowed { uncounted[id] = .deadLetterRoute }
+        for group in groups { add(group, facts) }
+
+        let joined = Set(groups.flatMap(\.queues) + unfollowed)
+        for queue in queues where !joined.contains(queue.id) { add(whole: queue) }
+
+        // A balance begins anew when settings or routes change, but what was lost before stays lost.
+        let current = Set(losses.map(\.queue))
+        losses += facts.balanceMemory.losses.filter { !current.contains($0.queue) }.compactMap { $0.afterRepair(facts) }
+    }
+
+    /// The numbers of queues whose sum cannot be made, including those that were not read.
+    func uncountedQueues(_ facts: Facts) -> [BalanceSheet.Obstacle: Gap.Queues] {
+        var counts: [BalanceSheet.Obstacle: Gap.Queues] = [:]
+        for (id, obstacle) in uncounted { counts[obstacle, default: [:]][id.vhost, default: 0] += 1 }
+        guard facts.observed.isScreened else { return counts }
+
+        var unread = facts.observed.queues.countsByVhost
+        for queue in facts.queues where queue.hasRecentFigures { unread[queue.id.vhost]? -= 1 }
+        unread = unread.filter { $0.value > 0 }
+        if !unread.isEmpty { counts[.unread] = unread }
+        return counts
+    }
+
+    /// Adds a queue from which no message is missing.
+    private mutating func add(whole queue: QueueFacts) {
+        if let obstacle = queue.obstacle {
+            uncounted[queue.id] = obstacle
+        } else if let balance = queue.departures {
+            // A dead-letter queue has a surplus by design, which is no reason for doubt.
+            if !balance.hasSurplus {
+                let passedOn = balance.loss?.count ?? 0
+                entries.append(Entry(queues: [queue.id], balance: balance, removed: balance.purged, passedOn: passedOn))
+            } else if queue.facts.deadLetterSources[queue.id] == nil {
+                uncounted[queue.id] = .otherPublishers
+            }
+        } else if !queue.addsUpSinceItsStart {
+            uncounted[queue.id] = queue.facts.stableFor < queue.history.span ? .nodeChange : .brief
+        }
+    }
+
+    private mutating func add(_ group: QueueGroup, _ facts: Facts) {
+        let members = group.queues.compactMap(facts.queue)
+        let sources = group.sources.compactMap(facts.queue)
+        for member in members { routes[member.id] = member.balanceTargets }
+        let sourcesEnd = sources.map(\.history.end).min() ?? 0
+        targetsWithoutHistory += members.filter { $0.lacksHistory(until: sourcesEnd) }.map(\.id)
+
+        // Where dead letters count as publishes, any publish to a target may be one of them.
+        let recounted = facts.observed.traits.has(.omitsArrivingDeadLetters) ? [] : group.targets
+        let histories = members.map { member in
+            member.samples { (recounted.contains(member.id) ? 0 : $0.published, $0.settled, $0.total) }
+        }
+        let ttl = members.filter(\.deadLetterFate.isLost).compactMap(\.ttl).min()
+        let since = members.map(\.countedSince).max() ?? 0
+        guard let balance = Balance(histories, timing: facts.timing, since: since, ttl: ttl) else {
+            for id in group.sources { uncounted[id] = .brief }
+            return
+        }
+        var entry = Entry(queues: group.queues, balance: balance, removed: balance.purged)
+        switch QueueLoss.judge(balance, of: members, in: group) {
+        case .whole where balance.hasSurplus:
+            for id in group.sources { uncounted[id] = .otherPublishers }
+            return
+        case .whole: break
+        case .intended: entry.removed += balance.missing
+        case .doubtful:
+            for id in group.sources { uncounted[id] = .otherConsumers }
+            return
+        case .lost(let loss):
+            entry.lost = loss.count
+            entry.removed += balance.missing - loss.count
+            losses.append(loss)
+        }
+        entries.append(entry)
+    }
+}
+
+/// What the balances of earlier evaluations were made from, and what they found.
+struct BalanceMemory: Sendable {
+    fileprivate struct Route {
+        let targets: [QueueID]
+        /// Since when the dead letters have had these targets, and when the queue was last in a group.
+        let since, seenAt: Seconds
+    }
+
+    fileprivate private(set) var routes: [QueueID: Route] = [:]
+    fileprivate private(set) var losses: [QueueLoss] = []
+
+    mutating func update(_ facts: Facts) {
+        losses = facts.balances.losses
+        let ids = Set(routes.keys).union(facts.balances.routes.keys)
+        for id in ids {
+            let seenAt = facts.balances.routes[id] == nil ? routes[id]?.seenAt ?? 0 : facts.now
+            guard facts.now - seenAt < Balance.span, let queue = facts.queue(id) else {
+                routes[id] = nil
+                continue
+            }
+            guard let targets = queue.balanceTargets else { continue }
+            routes[id] = Route(targets: targets, since: queue.routedSince, seenAt: seenAt)
+        }
+    }
+}
+
+extension QueueFacts {
+    /// Why the queue's counters do not show all its departures; nil if they do.
+    fileprivate var obstacle: BalanceSheet.Obstacle? {
+        if !facts.hasCounters { return .noStatistics }
+        if !isServing { return .nodeChange }
+        return record.type != .stream && isCounted ? nil : .otherConsumers
+    }
+
+    /// Whether its dead letters are certain to be counted in the balance of another queue.
+    fileprivate var passesDeadLettersOn: Bool {
+        let mayRefuse = rules.refusesWhenFull && undelivered?.loss != nil
+        guard !facts.observed.traits.has(.omitsArrivingDeadLetters), !mayRefuse else { return false }
+        return facts.routing?.routesAllDeadLetters(of: id, rules) == true
+    }
+
+    /// The time from which the queue's figures can be compared with each other.
+    var countedSince: Seconds { max(history.end - countedFor, facts.now - facts.stableFor + facts.lag, configuredSince) }
+
+    /// When its settings or the targets of its dead letters were last seen to change.
+    var configuredSince: Seconds { max(record.rulesChangedAt ?? -.infinity, routedSince) }
+
+    fileprivate var routedSince: Seconds {
+        guard let known = facts.balanceMemory.routes[id] else { return -.infinity }
+        guard let targets = balanceTargets, targets != known.targets else { return known.since }
+        return facts.now
+    }
+
+    /// A balance of some figures of this queue alone; nil if they cannot be added up.
+    func balance(of figures: Balances.Figures) -> Balance? {
+        obstacle == nil ? Balance([samples(figures)], timing: facts.timing, since: countedSince, ttl: ttl) : nil
+    }
+
+    fileprivate func samples(_ figures: Balances.Figures) -> [Balance.Sample] {
+        history.rows.map { row in
+            let (entered, left, held) = figures(row.value)
+            return Balance.Sample(from: row.time, until: row.until, entered: entered, left: left, held: held)
+        }
+    }
+
+    /// False for a queue of a large broker that was last read long ago.
+    fileprivate var hasRecentFigures: Bool { facts.now - history.end < Balance.span }
+
+    /// Whether everything that the queue has ever counted is accounted for, except for the traffic of the last moments.
+    fileprivate var addsUpSinceItsStart: Bool {
+        guard let last = history.last else { return false }
+        let reportedRate = record.info?.messageStats?.publish?.rate ?? 0
+        let inTransit = max(Double(published.change(over: facts.lag)), reportedRate * facts.lag)
+        return Double(last.missing - Balance.tolerance) <= inTransit
+    }
+
+    /// Whether reading the queue by itself would let a balance cover more of the time up to `end`.
+    fileprivate func lacksHistory(until end: Seconds) -> Bool {
+        guard facts.observed.keepsSamples else { return false }
+        let isBehind = history.end < end - facts.comparableTime && record.askedAt ?? -.infinity < end
+        return isBehind || (!record.hasPast && history.span < facts.periods.history)
+    }
+}

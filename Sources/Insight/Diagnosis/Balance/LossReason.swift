@@ -1,0 +1,95 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// Finds where and why a group loses the messages that its balance misses.
+enum LossReason {
+    /// The queue that loses the most, and the reason if there is proof of one. `members` must not be empty.
+    static func find(among members: [QueueFacts], in group: QueueGroup) -> (queue: QueueFacts, reason: QueueLoss.Reason) {
+        let busiestFirst = members.sorted { $0.departures?.missing ?? 0 > $1.departures?.missing ?? 0 }
+        for queue in busiestFirst {
+            if let reason = queue.provenLoss(getsDeadLetters: group.targets.contains(queue.id)) {
+                return (queue, reason)
+            }
+        }
+        // No queue was seen to drop a message. If none can, the dead letters are lost between two of them.
+        let source = busiestFirst[0]
+        let targets = (source.balanceTargets ?? []).map(\.name)
+        let canAnyDrop = members.contains { $0.mayDropUnseen(getsDeadLetters: group.targets.contains($0.id)) }
+        return (source, targets.isEmpty || canAnyDrop ? .unknown : .notDeadLettered(targets: targets))
+    }
+}
+
+extension QueueFacts {
+    /// The backlog that shows expiry, as a share of the messages that were published within one TTL. In theory it holds
+    /// all of them, but priorities and timing can make it smaller.
+    private static let minBacklogShare = 0.5
+
+    /// How this queue is proven to lose messages; nil if it is not. No counter shows the arrival of dead letters, so
+    /// only the settings and the depth of their queue can show that it drops them.
+    fileprivate func provenLoss(getsDeadLetters: Bool) -> QueueLoss.Reason? {
+        let unread = undelivered?.missing ?? 0
+        let rejected = rejections?.missing ?? 0
+        let mostlyRejects = rejected > max(unread, Balance.tolerance)
+        if mostlyRejects, deadLetterFate.isLost { return .rejected(deliveryLimit: reachedDeliveryLimit) }
+        guard getsDeadLetters || unread > Balance.tolerance else { return nil }
+
+        if rules.refusesWhenFull, let limit = approachedLimit ?? limitShownByNacks { return .refused(limit) }
+        guard deadLetterFate.isLost else { return nil }
+        if let limit = approachedLimit { return .overflowed(limit) }
+        if hasBacklogReachedTTL || role == .delay { return .expired }
+        return reasonByElimination
+    }
+
+    /// Whether the queue can drop messages although no sample has shown it full, or its messages old.
+    fileprivate func mayDropUnseen(getsDeadLetters: Bool) -> Bool {
+        guard getsDeadLetters || undelivered?.loss != nil else { return false }
+        return rules.refusesWhenFull || (deadLetterFate.isLost && (rules.limitsLength || rules.messageTTL != nil))
+    }
+
+    /// The limit that a sample of the last ten minutes has come close to.
+    private var approachedLimit: QueueLimit? {
+        let peak = history.values(from: Balance.span).map { $0.ready + $0.keptBack }.max() ?? 0
+        return rules.limitApproached(length: peak, bytesEach: record.bytesPerMessage)
+    }
+
+    private var lengthLimit: QueueLimit? {
+        rules.maxLength.map(QueueLimit.messages) ?? rules.maxBytes.map(QueueLimit.bytes)
+    }
+
+    /// The queue's limit, if publishers in its vhost get nacks. A burst can fill a queue between two samples.
+    private var limitShownByNacks: QueueLimit? {
+        facts.channels(in: id.vhost).contains(where: \.info.hasHadRefusals) ? lengthLimit : nil
+    }
+
+    /// Whether the backlog has been large enough for its oldest messages to reach the queue's TTL.
+    var hasBacklogReachedTTL: Bool {
+        guard let ttl else { return false }
+        // The samples cannot show a backlog that lasts for less than the time between two of them.
+        guard ttl > facts.lag else { return true }
+        let largestBacklog = ready.values(from: Balance.span).max() ?? 0
+        let publishedWithinTTL = published.rate(over: Balance.span) * ttl
+        // Without counted publishes, only the time for which it has held messages shows their age.
+        guard publishedWithinTTL > 0 else { return max(ready.longestEarlierTimeAboveZero, occupiedFor) >= ttl / 2 }
+        return Double(largestBacklog) >= Self.minBacklogShare * publishedWithinTTL
+    }
+
+    /// The only way in which the queue can drop undelivered messages and of which the nodes have counted any.
+    private var reasonByElimination: QueueLoss.Reason? {
+        guard let drops = facts.nodeDrops, rules.deadLetterExchange == nil, !rules.refusesWhenFull else { return nil }
+        let mayExpire = drops.expired > 0
+        guard let limit = lengthLimit, drops.overflowed > 0 else { return mayExpire ? .expired : nil }
+        return mayExpire ? nil : .overflowed(limit)
+    }
+
+    /// The delivery limit, if there are enough redeliveries for half of the rejected messages to have reached it.
+    private var reachedDeliveryLimit: Int? {
+        guard let limit = rules.deliveryLimit, limit > 0, let rejected = rejections?.missing else { return nil }
+        let redeliveries = history.map(\.redelivered).change(over: Balance.span)
+        return Double(redeliveries) >= Double(rejected) * Double(limit) / 2 ? limit : nil
+    }
+}
+
+extension Facts {
+    var nodeDrops: (expired: Int, overflowed: Int)? { nil }
+    var haveNodesDroppedNothing: Bool { false }
+}

@@ -1,0 +1,82 @@
+package import WarrenManagementModel
+
+/// Queues that are joined by dead-letter exchanges. No counter shows a dead letter, so only their common ``Balance``
+/// tells whether a message that has left one of them is lost.
+package struct QueueGroup: Sendable {
+    /// The queues that messages leave without an ack, sorted by name.
+    package private(set) var sources: [QueueID]
+    /// The queues that their dead letters can reach, in any number of steps.
+    package private(set) var targets: Set<QueueID> = []
+
+    /// Sorted by name.
+    package var queues: [QueueID] { targets.union(sources).sorted() }
+
+    /// Follows the dead letters of each source, and joins the sources that have a queue in common.
+    ///
+    /// Other queues that dead-letter into the same targets need not be among the sources, because their dead letters
+    /// can only make a loss look smaller.
+    ///
+    /// - Parameter targets: The queues that the dead letters of a queue may reach; nil if it cannot be counted.
+    /// - Returns: The groups, and the sources whose dead letters lead to a queue that cannot be counted.
+    package static func all(from sources: [QueueID], targets: (QueueID) -> [QueueID]?) -> (
+        groups: [QueueGroup], uncounted: [QueueID]
+    ) {
+        var groups: [QueueGroup] = []
+        var uncounted: [QueueID] = []
+        for source in sources {
+            guard var group = QueueGroup(source, targets: targets) else {
+                uncounted.append(source)
+                continue
+            }
+            for other in groups.filter(group.overlaps) {
+                groups.removeAll { $0.sources == other.sources }
+                group.sources = (group.sources + other.sources).sorted()
+                group.targets.formUnion(other.targets)
+            }
+            groups.append(group)
+        }
+        return (groups, uncounted)
+    }
+
+    private init?(_ source: QueueID, targets targetsOf: (QueueID) -> [QueueID]?) {
+        sources = [source]
+        var pending = [source]
+        while let queue = pending.popLast() {
+            guard let next = targetsOf(queue) else { return nil }
+            for target in next where targets.insert(target).inserted { pending.append(target) }
+        }
+    }
+
+    private func overlaps(_ other: QueueGroup) -> Bool {
+        !targets.isDisjoint(with: other.targets) || sources.contains(where: other.targets.contains)
+            || other.sources.contains(where: targets.contains)
+    }
+}
+
+extension RoutingTable {
+    /// The most queues that the dead letters of one routing key are followed to.
+    private static let maxBalanceTargets = 64
+
+    /// Every queue that a dead letter of a queue may reach, sorted by name. Nil if they are not all known, or if one
+    /// dead letter can become several.
+    package func balanceTargets(of queue: QueueID, _ rules: QueueRules) -> [QueueID]? {
+        // A message that came through the default exchange has the queue's name as its key.
+        let keys = rules.deadLetterKey.map { [$0] } ?? [nil, queue.name]
+        let routes = keys.flatMap { balanceRoutes(of: queue, rules, key: $0) }
+        let areKnown = routes.allSatisfy { $0.route.isComplete && !$0.route.passesPlugin }
+        let copies = routes.contains { $0.route.certainQueues.count > 1 }
+        guard areKnown, !copies else { return nil }
+        return Set(routes.flatMap { $0.queueIDs(in: queue.vhost) }).sorted()
+    }
+
+    /// Whether each dead letter of a queue is certain to be routed to a queue.
+    package func routesAllDeadLetters(of queue: QueueID, _ rules: QueueRules) -> Bool {
+        let routes = balanceRoutes(of: queue, rules, key: rules.deadLetterKey)
+        return !routes.isEmpty && routes.allSatisfy { !$0.route.certainQueues.isEmpty }
+    }
+
+    private func balanceRoutes(of queue: QueueID, _ rules: QueueRules, key: String?) -> [DeadLetterRoute] {
+        guard let exchange = rules.deadLetterExchange else { return [] }
+        return deadLetterRoutes(of: queue, exchange: exchange, key: key, limit: Self.maxBalanceTargets)
+    }
+}

@@ -1,0 +1,138 @@
+/// The figures of some queues at common times, and their sums. Each array has one value for each time, the oldest first.
+struct Readings {
+    /// A sample stands for the times that are at most this share of the interval between two readings away.
+    private static let reach = 0.75
+    /// A backlog that vanishes this often, each time within `shortStay` seconds, is expiring rather than being purged.
+    private static let routine = (count: 3, shortStay: 60.0)
+    /// With a TTL below this many seconds, a backlog that is older than the readings may have reached it.
+    private static let maxRoutineTTL = 3_600.0
+
+    private(set) var times: [Double] = []
+    private(set) var entered: [Int] = []
+    private(set) var left: [Int] = []
+    private(set) var held: [Int] = []
+    /// The messages that have entered and not left, less those that were purged.
+    private var owed: [Int] = []
+    /// By how much each queue has changed since the previous reading; empty for a single queue.
+    private var movements: [[Int]] = []
+
+    var count: Int { times.count }
+
+    /// Takes up to `maxCount` readings, at the times for which every history has a sample. Nil if there are none.
+    init?(_ histories: [[Balance.Sample]], since: Double, timing: Balance.Timing, maxCount: Double) {
+        guard histories.allSatisfy({ !$0.isEmpty }), let end = histories.compactMap(\.last?.until).min(),
+            let first = histories.compactMap(\.first?.from).max()
+        else { return nil }
+        let span = end - max(first, since, end - Balance.span)
+        guard span >= 0 else { return nil }
+        let interval = max(timing.lag, span / maxCount)
+
+        var indices = [Int](repeating: 0, count: histories.count)
+        var previous: [Balance.Sample] = []
+        if histories.count > 1 { movements = histories.map { _ in [] } }
+        for age in (0...Int(span / interval)).reversed() {
+            let time = end - Double(age) * interval
+            let samples = histories.indices.map { histories[$0].nearest(to: time, from: &indices[$0]) }
+            guard samples.allSatisfy({ $0.distance(to: time) <= Self.reach * interval }) else { continue }
+            append(samples, after: previous.isEmpty ? samples : previous, at: time)
+            previous = samples
+        }
+    }
+
+    private mutating func append(_ samples: [Balance.Sample], after previous: [Balance.Sample], at time: Double) {
+        times.append(time)
+        entered.append(samples.reduce(0) { $0 + $1.entered })
+        left.append(samples.reduce(0) { $0 + $1.left })
+        held.append(samples.reduce(0) { $0 + $1.held })
+        owed.append(samples.reduce(0) { $0 + $1.owed })
+        for queue in movements.indices {
+            let heldChange = abs(samples[queue].held - previous[queue].held)
+            let owedChange = abs(samples[queue].owed - previous[queue].owed)
+            movements[queue].append(max(heldChange, owedChange))
+        }
+    }
+
+    /// The range in which the difference between what is owed and what is held lies, during a window of readings.
+    ///
+    /// The lowest values of both agree, however late a burst shows in either. What remains is the error of a backlog
+    /// that keeps growing or shrinking, and that of messages which are on their way from one queue to another.
+    func difference(endingAt end: Int, window: Int) -> ClosedRange<Int> {
+        func range(endingAt end: Int) -> Range<Int> { (end - window + 1..<end + 1).clamped(to: times.indices) }
+        let floor = held[range(endingAt: end)].min() ?? 0
+        let floorBefore = held[range(endingAt: end - 1)].min() ?? floor
+        let floorAfter = held[range(endingAt: end + 1)].min() ?? floor
+        let trend = max(abs(floor - floorBefore), abs(floor - floorAfter))
+
+        // A transfer changes two queues, so the largest change alone is none.
+        let largestMovements = movements.map { $0[range(endingAt: end)].max() ?? 0 }
+        let transfers = largestMovements.reduce(0, +) - (largestMovements.max() ?? 0)
+
+        let estimate = (owed[range(endingAt: end)].min() ?? 0) - floor
+        let error = trend + transfers
+        return estimate - error...estimate + error
+    }
+
+    /// The highest rate per second that a counter has kept up between all readings of a window.
+    func sustainedRate(of counter: [Int], window: Int) -> Double {
+        let rates = times.indices.dropFirst().map { index -> Double in
+            let seconds = times[index] - times[index - 1]
+            return Double(counter[index] - counter[index - 1]) / seconds
+        }
+        let length = min(max(1, window - 1), rates.count)
+        let lowestRates = (0...rates.count - length).compactMap { rates[$0..<$0 + length].min() }
+        return max(0, lowestRates.max() ?? 0)
+    }
+
+    /// Takes the purged messages out of what is owed, and returns their number. `ttl` is in seconds.
+    mutating func removePurges(ttl: Double?) -> Int {
+        let candidates = times.indices.dropFirst().filter { hasBacklogVanished(at: $0) }
+        let shortStays = candidates.filter { stay(before: $0) < Self.routine.shortStay }
+        let isRoutine = shortStays.count >= Self.routine.count
+        var total = 0
+        for index in candidates {
+            if isRoutine, shortStays.contains(index) { continue }
+            if let ttl, ttl <= stay(before: index), ttl < Self.maxRoutineTTL { continue }
+            let count = vanished(at: index)
+            for later in index..<times.count { owed[later] -= count }
+            total += count
+        }
+        return total
+    }
+
+    private func vanished(at index: Int) -> Int { (owed[index] - held[index]) - (owed[index - 1] - held[index - 1]) }
+
+    /// Whether a backlog has mostly gone since the previous reading, and consumers have not taken it.
+    private func hasBacklogVanished(at index: Int) -> Bool {
+        let fall = held[index - 1] - held[index]
+        let takenAround = left[min(index + 1, count - 1)] - left[max(index - 2, 0)]
+        let arrivals = entered[index] - entered[index - 1]
+        // Dead letters may wait beside the purged queue, so the sum need not fall far if the fall stands out.
+        let isAbrupt = held[index] < fall || 2 * fall > vanishedAround(index)
+        return fall > Balance.tolerance && fall > arrivals && 2 * takenAround < fall && 2 * vanished(at: index) > fall
+            && isAbrupt
+    }
+
+    /// How many messages have vanished at a reading, and at the two before and after it.
+    private func vanishedAround(_ index: Int) -> Int {
+        (index - 2..<index + 3).clamped(to: 1..<count).reduce(0) { $0 + max(0, vanished(at: $1)) }
+    }
+
+    /// The most seconds for which messages were held without a break before a reading; infinite if they always were.
+    private func stay(before index: Int) -> Double {
+        held[..<index].lastIndex(of: 0).map { times[index] - times[$0] } ?? .infinity
+    }
+}
+
+extension Balance.Sample {
+    fileprivate var owed: Int { entered - left }
+
+    fileprivate func distance(to time: Double) -> Double { max(from - time, time - until, 0) }
+}
+
+extension [Balance.Sample] {
+    /// The sample that is closest to a time. The search begins at `index`, and leaves it at the result.
+    fileprivate func nearest(to time: Double, from index: inout Int) -> Balance.Sample {
+        while index + 1 < count, self[index + 1].distance(to: time) <= self[index].distance(to: time) { index += 1 }
+        return self[index]
+    }
+}
