@@ -81,6 +81,11 @@ package struct Diagnosis: Sendable {
         log.update(with: Self.withoutExplainedSymptoms(applicable, facts), changes: changes.confirmed, facts)
         requests = DetailRequest.all(facts)
         queueUses = findsQueueUses ? facts.queueUses : [:]
+        let possiblyUnusedQueues = queueUses.filter { $0.value == .awaitsHistory }.keys.sorted()
+        if !possiblyUnusedQueues.isEmpty {
+            let requested = Set(requests)
+            requests += possiblyUnusedQueues.map(DetailRequest.queue).filter { !requested.contains($0) }
+        }
         listsInDoubt = Set(facts.doubts.flatMap(\.lists))
     }
 

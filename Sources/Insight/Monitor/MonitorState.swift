@@ -66,6 +66,8 @@ package struct MonitorState: Sendable {
     package var watchedByUser: Set<QueueID> = []
     /// What is known of the cluster and of its past, from the endpoint's timeline or from the answers of its nodes.
     @Indirect package var clusterLog = ClusterLog()
+    /// What the broker's health checks say. Recordings have only the problems that follow from it.
+    package var health = HealthChecks()
     /// How the clients and the leaders differ from the time before the last incident.
     package var aftermath = Aftermath()
     /// What the last probe has measured, also after its end; nil if none was started.

@@ -25,6 +25,19 @@ struct FalseAlarmTests {
         #expect(watch.raised == ["warning silent-publisher jobs"])
     }
 
+    @Test(
+        "a job that connects every few seconds is reported only if it publishes single messages", arguments: [1, 300])
+    func batchJob(messages: Int) throws {
+        let watch = try Watch(minutes: 3) { scene in
+            let runs = scene.time / 2
+            scene.overview["churn_rates"] = .object(["connection_created": .integer(runs)])
+            scene.vhostCounts = ["publish": runs * messages]
+            let connection = try ConnectionInfo(fields: ["vhost": "/", "name": .string("job \(runs)"), "user": "app"])
+            scene.readings = [.userConnections("app", [connection])]
+        }
+        #expect(watch.raised == (messages == 1 ? ["warning connection-churn app"] : []))
+    }
+
     @Test("a publisher of another queue that pauses at the same time is not named")
     func innocentPublisher() throws {
         let watch = try Watch(minutes: 8) {

@@ -88,7 +88,7 @@ import WarrenManagementModel
         let gaps = try Watch(minutes: 1, stuck).verdict.notChecked
         #expect(
             gaps.starts(with: [
-                .observedBriefly(["/": 1], ids: [QueueID(vhost: "/", name: "payments")]), .pastUnknown(.queues),
+                .progressUnseen([QueueID(vhost: "/", name: "payments")]), .pastUnknown(.queues),
             ]))
     }
 

@@ -7,7 +7,7 @@ extension Watch {
         Dictionary(uniqueKeysWithValues: diagnosis.queueUses.map { ($0.key.name, $0.value) })
     }
 
-    fileprivate var unused: [String] { uses.filter { $0.value != .used }.keys.sorted() }
+    fileprivate var unused: [String] { uses.filter { ![.used, .awaitsHistory].contains($0.value) }.keys.sorted() }
 }
 
 @Suite("unused queues")
@@ -22,7 +22,8 @@ struct QueueUseTests {
     func quiet() throws {
         let watch = try watch { scene in
             scene.queue("old", acked: 500)
-            if scene.time >= 100 { scene.queue("new") }
+            if scene.time >= 50 { scene.queue("new") }
+            if scene.time >= 100 { scene.queue("newest") }
             scene.queue("backlog", ready: 1)
             scene.consumed("served")
             scene.queue("batch", acked: scene.time < 20 ? 0 : 40)
@@ -30,7 +31,45 @@ struct QueueUseTests {
             if scene.time < 20 { scene.consumed("restarting") } else { scene.queue("restarting") }
         }
         #expect(watch.unused == ["new", "old"])
-        #expect(watch.uses["old"] == .unused(for: 120) && watch.uses["new"] == .unused(for: 20))
+        #expect(watch.uses["old"] == .unused(for: 120) && watch.uses["new"] == .unused(for: 70))
+    }
+
+    @Test("an idle queue is not judged before its history has been read")
+    func history() throws {
+        var watch = Watch(findsQueueUses: true)
+        try watch.pass(10) { $0.queue("idle") }
+        #expect(watch.uses == ["idle": .awaitsHistory])
+        #expect(watch.diagnosis.requests == [.queue(QueueID(vhost: "/", name: "idle"))])
+    }
+
+    @Test(
+        "the target of a shovel is not unused, also if the shovel names a host", arguments: ["amqp://", "amqp://mq-1"])
+    func shovel(uri: String) throws {
+        let shovel = try ShovelInfo(fields: [
+            "vhost": "/", "name": "bridge", "state": "running", "src_uri": "amqp://abroad", "src_queue": "outbox",
+            "dest_uri": .string(uri), "dest_queue": "inbox",
+        ])
+        let watch = try watch { scene in
+            scene.queue("inbox")
+            scene.queue("old")
+            scene.readings = [.shovels([shovel])]
+        }
+        #expect(watch.unused == ["old"])
+    }
+
+    @Test("no queue is unused while a node is down, or soon after it has returned")
+    func failedNode() throws {
+        var watch = Watch(findsQueueUses: true)
+        func pass(_ seconds: Int, peer: NodeState) throws -> [String] {
+            try watch.pass(seconds) {
+                $0.nodes.append(NodeReport(Scene.node("mq-2"), state: peer))
+                $0.queue("jobs")
+            }
+            return watch.unused
+        }
+        #expect(try pass(300, peer: .down) == [])
+        #expect(try pass(100, peer: .running) == [])
+        #expect(try pass(100, peer: .running) == ["jobs"])
     }
 
     @Test("a queue that waits for retries, dead letters, unroutable messages or an MQTT client is not unused")
@@ -70,7 +109,9 @@ struct QueueUseTests {
         #expect(watch.unused == ["old"])
     }
 
-    @Test("without the routes, an idle queue is neither used nor unused", arguments: [Source.bindings, .policies])
+    @Test(
+        "without the routes, an idle queue is neither used nor unused",
+        arguments: [Source.bindings, .policies, .shovels])
     func unknown(source: Source) throws {
         let watch = try watch { scene in
             scene.queue("idle")

@@ -348,6 +348,25 @@ private let losses: [Situation] = [
         $0.consumed("hooks", deadLetters(to: "hooks.retry"), rejected: $1 * 3, unread: -$1 * 3)
         $0.queue("hooks.retry", delay(10, to: "hooks"), ready: 30, unread: -30)
     },
+    Situation(
+        "one of two queues with a shared delay queue retries for ever", "warning endless-retries hooks",
+        saying: "4 messages loop through retry"
+    ) {
+        $0.consumed("hooks", deadLetters(to: "retry"), rejected: 4 + $1 * 2 / 5, unread: -$1 * 2 / 5)
+        $0.consumed("mail", deadLetters(to: "retry"), acked: $1 * 30, rejected: 30 + $1 * 3, unread: -$1 * 3)
+        $0.queue("retry", ["x-message-ttl": 10_000, "x-dead-letter-exchange": ""], ready: 34, unread: -34)
+    },
+    Situation(
+        "messages wait in a queue that expires", "warning queue-expires orders.dlq",
+        saying: "it will expire with 12 messages within 4m"
+    ) { scene, _ in scene.queue("orders.dlq", ["x-expires": 600_000], ready: 12) },
+    Situation("queues for results, events and devices expire with their messages") { scene, _ in
+        for name in ["3f2a9c1e-77b0-3c41-9d2e-5a6b7c8d9e0f", "web.celery.pidbox", "mqtt-subscription-valveqos1"] {
+            scene.queue(name, ["x-expires": 600_000], ready: 3)
+        }
+        scene.exchange("celery.pidbox", "fanout", to: ["web.celery.pidbox"])
+        scene.queue("quotes", ["x-expires": 600_000, "x-message-ttl": 500_000], ready: 3)
+    },
     Situation("Dramatiq retries every task", "warning endless-retries default", saying: "nearly every task fails") {
         $0.consumed("default", acked: $1 * 4)
         $0.queue("default.DQ", unacked: $1, acked: $1 * 3)

@@ -65,6 +65,17 @@ import WarrenReports
             ])
     }
 
+    @Test("a peer that refuses new clients does not count as serving")
+    mutating func refusingPeers() {
+        state.health.refusals = [ClientRefusal(node: "d", reason: .closedPort(5_672))]
+        #expect(gate().lines == ["a safe to stop: yes", "  note: d refuses new clients (its port 5672 is closed)"])
+        state.health.refusals.append(ClientRefusal(node: "e", reason: .reported("node connection limit is reached")))
+        #expect(gate().lines[1].hasPrefix("  no: too few nodes could take over its clients: d refuses"))
+        state.health = HealthChecks()
+        state.health.isIncomplete = true
+        #expect(gate().lines.first == "a safe to stop: unknown")
+    }
+
     @Test("it waits while other members are behind, also if all of them are", arguments: [["b"], ["b", "c"]])
     func membersBehind(nodes: [String]) {
         let lines = gate(behind: Dictionary(uniqueKeysWithValues: nodes.map { ($0, 5_000) })).lines

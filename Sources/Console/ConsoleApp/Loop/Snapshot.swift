@@ -128,7 +128,7 @@ package struct Snapshot: Sendable {
     /// broker, so a partial diagnosis is accepted after a third of the timeout, or half of it if some lists are missing. The output then says how many objects
     /// were not examined.
     private static func hasDiagnosis(_ state: MonitorState, after elapsed: Duration, timeout: Duration) -> Bool {
-        let isComplete = state.problems.hasLooked
+        let isComplete = state.problems.hasLooked && !state.queueUses.values.contains(.awaitsHistory)
         if isComplete { return true }
         let hasFirstAnswers = !state.problems.notChecked.contains(.notRead)
         return elapsed >= (hasFirstAnswers ? timeout / 3 : timeout / 2)

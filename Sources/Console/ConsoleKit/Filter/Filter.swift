@@ -13,12 +13,13 @@ package import WarrenPattern
 /// ```
 ///
 /// `!` before any term inverts it. A value that the broker does not provide passes no comparison, inverted or not.
+/// Neither does a lower bound that leaves the answer open.
 package struct Filter<Item>: Sendable {
     /// The filter exactly as the user typed it.
     package let text: String
     let terms: [FilterTerm]
-    /// The accessors for everything that a term can compare: first the filter fields, then the columns.
-    private let compared: [Column<Item>.Value]
+    /// Everything that a term can compare: first the filter fields, then the columns.
+    private let compared: [Column<Item>]
     /// All terms combined into one function. With 100,000 items, iterating over generic arrays took longer than the
     /// tests themselves.
     private let test: Test
@@ -44,7 +45,7 @@ package struct Filter<Item>: Sendable {
         terms = try Self.parser(fields: fields, columns: columns).terms(of: text)
         // Collect the accessors that each kind of term reads: `compared` for comparisons such as `ready>0`, `searched`
         // for plain text, and `forRegex` for regular expressions.
-        let compared = (fields + columns).compactMap { $0.value }
+        let compared = fields + columns
         let searched = columns.filter { column in
             if column.isSearched { return true }
             return searchesColumns && column.isShown && column.kind == .text
@@ -92,8 +93,8 @@ package struct Filter<Item>: Sendable {
     package func canJudge(_ item: Item) -> Bool { terms.allSatisfy { canJudge(item, by: $0) } }
 
     private func canJudge(_ item: Item, by term: FilterTerm) -> Bool {
-        guard case .field(let index, _, _) = term.test else { return true }
-        return compared[index](item) != nil
+        guard case .field(let index, let comparison, let wanted) = term.test else { return true }
+        return compared[index].outcome(of: comparison, with: wanted)(item) != nil
     }
 
     /// How many items fail only because they lack a number or a flag that the filter compares. They may or may not match.
@@ -118,11 +119,11 @@ package struct Filter<Item>: Sendable {
 
     /// Compiles one term into a function that tests an item.
     ///
-    /// - Parameter compared: The accessors that a comparison's field index refers to.
+    /// - Parameter compared: The columns that a comparison's field index refers to.
     /// - Parameter searched: The accessors whose text a plain or wildcard term searches.
     /// - Parameter forRegex: The accessors whose text a regular expression is matched against.
     private static func test(
-        _ term: FilterTerm, compared: [Column<Item>.Value], searched: [Column<Item>.Value],
+        _ term: FilterTerm, compared: [Column<Item>], searched: [Column<Item>.Value],
         forRegex: [Column<Item>.Value]
     ) -> Test {
         let isInverse = term.isInverse
@@ -145,11 +146,8 @@ package struct Filter<Item>: Sendable {
         case .matches(let pattern, let isWildcard):
             return anyText(in: isWildcard ? searched : forRegex) { try pattern.matches($0, budget: &$1) }
         case .field(let index, let comparison, let wanted):
-            let value = compared[index]
-            return { item, _ in
-                guard let actualValue = value(item) else { return false }
-                return comparison.holds(actualValue, wanted) != isInverse
-            }
+            let outcome = compared[index].outcome(of: comparison, with: wanted)
+            return { item, _ in outcome(item) == !isInverse }
         }
     }
 
@@ -178,6 +176,22 @@ package struct Filter<Item>: Sendable {
             ),
         ]
         return forms + columns.compactMap(\.field).map { ($0.name, $0.meaning) }
+    }
+}
+
+extension Column {
+    /// Returns whether a comparison holds for an item. That is nil if the item has no value, or only bounds that leave
+    /// the answer open.
+    fileprivate func outcome(of comparison: FilterComparison, with wanted: FilterValue) -> Read<Bool?> {
+        { [value, upperBound] item in
+            guard let actual = value?(item) else { return nil }
+            let holds = comparison.holds(actual, wanted)
+            guard let most = upperBound?(item), case .number(let least) = actual, case .number(let limit) = wanted,
+                least <= limit, limit <= most
+            else { return holds }
+            let holdsAlike = [limit, most].allSatisfy { comparison.holds(.number($0), wanted) == holds }
+            return holdsAlike ? holds : nil
+        }
     }
 }
 

@@ -35,6 +35,8 @@ package struct Column<Item>: Sendable {
     private(set) var series: (@Sendable (Item, _ count: Int) -> [Double?])?
 
     private(set) var explicitID: String?
+    /// Reads the most that a number can be, if ``value`` may be only a lower bound.
+    private(set) var upperBound: Read<Double?>?
 
     /// Identifies the column in the user's saved preferences, so that its title can be reworded. It must never change.
     ///
@@ -219,6 +221,10 @@ extension Column {
         with { $0.field = (name, meaning ?? self.meaning) }
     }
 
+    /// Makes the column's number a lower bound for the items that have an upper one. A filter judges such an item only
+    /// if its answer is the same for every number in between.
+    package func upTo(_ upperBound: @escaping Read<Double?>) -> Self { with { $0.upperBound = upperBound } }
+
     /// Sets the identifier under which the user's preferences store this column. Write it in lower case with dashes.
     package func id(_ id: String) -> Self { with { $0.explicitID = id } }
 
@@ -300,6 +306,6 @@ extension Column {
             value: value.map { value in { @Sendable in value(item($0)) } },
             text: { [text] in text(item($0), $1) }, role: { [role] in role(item($0)) }, field: field,
             isSearched: isSearched, series: series.map { series in { @Sendable in series(item($0), $1) } },
-            explicitID: explicitID)
+            explicitID: explicitID, upperBound: upperBound.map { read in { @Sendable in read(item($0)) } })
     }
 }

@@ -7,7 +7,7 @@ struct NoConsumer: ProblemRule {
     static let kind = Problem.Kind.noConsumer
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [
-        .workWaits, .queueFull, .messagesExpire, .messagesDisappear, .deadLettersArriving,
+        .workWaits, .queueFull, .messagesExpire, .messagesDisappear, .deadLettersArriving, .queueExpires,
     ]
 
     let ready: Int

@@ -11,6 +11,15 @@ package struct MessageAge: Hashable, Sendable, Codable {
     /// Whether the message was already there when the history began.
     let predatesHistory: Bool
 
+    /// The seconds since the queue was last seen empty, if ``mayBeHigher`` is true and that is known.
+    private var emptySeconds: Int?
+
+    /// The most that the true age can be, in seconds; infinite if nothing limits it.
+    package var upperBound: Seconds {
+        guard mayBeHigher else { return Seconds(seconds) }
+        return emptySeconds.map { Seconds($0) } ?? .infinity
+    }
+
     /// In this range, whole minutes would understate the age by more than a sixth.
     private static let minutesWithSeconds = 100..<300
 
@@ -42,6 +51,8 @@ extension MessageAge {
         let isBoundedByEmptyQueue = queue.occupiedFor <= age + facts.lag
         let isFirstInFirstOut = balanceAge != nil && queue.hasCountedArrivals && !queue.mayOvertake(within: age)
         mayBeHigher = predatesHistory || !(isBoundedByEmptyQueue || isFirstInFirstOut)
+        let wasSeenEmpty = queue.occupiedFor < min(history.span, measuredFor, facts.stableFor)
+        if mayBeHigher, !predatesHistory, wasSeenEmpty { emptySeconds = Int(max(age, queue.occupiedFor + facts.lag)) }
     }
 }
 

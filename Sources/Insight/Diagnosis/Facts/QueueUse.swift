@@ -7,6 +7,8 @@ package enum QueueUse: Hashable, Sendable {
     case used
     /// It has been empty, without a consumer and without traffic, for all the time that was observed.
     case unused(for: Seconds)
+    /// It looks unused, but its history has not been read yet.
+    case awaitsHistory
 }
 
 extension Facts {
@@ -21,11 +23,27 @@ extension Facts {
         return uses
     }
 
-    /// The queues that dead letters or unroutable messages may reach; nil while the routes or the settings of some
-    /// queue are unknown.
+    /// The queues that shovels read or may publish to; nil unless all shovels and their targets are known.
+    private var queuesOfShovels: [QueueID]? {
+        // A user without the `monitoring` tag can never list the shovels, and has only the traffic to judge by.
+        guard has(.shovels) || !observed.seesAllClients else { return nil }
+        guard !observed.shovels.values.contains(where: \.hidesItsTarget) else { return nil }
+        let ends = observed.shovels.values.flatMap { [$0.forwarder.source, $0.forwarder.destination] }
+        // A URI that names a host may still lead to this broker.
+        let namedQueues = ends.compactMap { $0?.isQueue == true ? $0?.id : nil }
+        let routedQueues = observed.shovels.values.compactMap(\.forwarder.destination).filter { !$0.isQueue }.flatMap {
+            end -> [QueueID] in
+            let route = routing?.route(from: end.id, keys: end.key.map { [Array($0.utf8)] })
+            return (route?.queues ?? []).map { QueueID(vhost: end.id.vhost, name: $0.wrappedValue) }
+        }
+        return namedQueues + routedQueues
+    }
+
+    /// The queues that dead letters, unroutable messages or shovels may reach; nil while the routes or the settings of
+    /// some queue are unknown.
     private var standbyQueues: Set<QueueID>? {
         let areSettingsKnown = !observed.queues.isScreened || has(.settings)
-        guard let routing, has(.policies), areSettingsKnown else { return nil }
+        guard let routing, has(.policies), areSettingsKnown, let queuesOfShovels else { return nil }
         struct Entrance: Hashable {
             let exchange: ObjectID
             /// Nil for any routing key.
@@ -52,7 +70,7 @@ extension Facts {
             let route = routing.route(from: entrance.exchange, keys: entrance.key.map { [Array($0.wrappedValue.utf8)] })
             return route.queues.map { QueueID(vhost: entrance.exchange.vhost, name: $0.wrappedValue) }
         }
-        return Set(targets)
+        return Set(targets + queuesOfShovels)
     }
 }
 
@@ -62,10 +80,19 @@ extension QueueFacts {
         if latest.total > 0 || record.consumedAt != nil || hasHadTraffic || isMeantToIdle { return .used }
         guard let standbys, !isNewerThanRouting else { return nil }
         if standbys.contains(id) || role == .delay { return .used }
-        guard record.rules != nil, record.consumerCount == 0, isServing,
-            let quietTime = quietTime(countsDeliveries: countsDeliveries)
-        else { return nil }
-        return .unused(for: quietTime)
+        guard record.rules != nil, record.consumerCount == 0, isServing else { return nil }
+        // The clients of a node that has failed may be about to return, and their counters have gone with it.
+        let isNodeAway = facts.observed.nodes.contains(where: \.state.isAway)
+        guard !isNodeAway, facts.stableFor >= facts.periods.trend else { return nil }
+        let quietTime = min(quietTime(countsDeliveries: countsDeliveries), facts.stableFor, nodeUptime ?? .infinity)
+        let canReadHistory = facts.observed.keepsSamples && facts.hasCounters && !record.hasPast
+        if canReadHistory, quietTime < facts.periods.history { return .awaitsHistory }
+        // Any queue is quiet for a moment.
+        return quietTime >= facts.patience ? .unused(for: quietTime) : nil
+    }
+
+    private var nodeUptime: Seconds? {
+        (record.info?.node).flatMap { facts.observed.resources[$0]?.latest.uptime }.map(Seconds.init(milliseconds:))
     }
 
     private var hasHadTraffic: Bool {
@@ -83,12 +110,15 @@ extension QueueFacts {
         return [Purpose.errorQueue, .retryQueue, .delayQueue].contains { $0.matches(id.name) }
     }
 
-    /// For how long the queue's counters have been seen to stand still; nil if the broker reports none.
-    private func quietTime(countsDeliveries: Bool) -> Seconds? {
+    /// For how long the queue's counters are known to have stood still; 0 if the broker reports none.
+    private func quietTime(countsDeliveries: Bool) -> Seconds {
+        let observedTime = facts.hasCounters ? history.span : 0
         guard let screening = record.screening else {
-            return facts.hasCounters && history.last != nil ? history.span : nil
+            // Counters that are always current, and still at 0, go back to the start of the node.
+            let wasNeverUsed = facts.observed.traits.has(.liveStatistics) && history.last == StatsSample(nil)
+            return wasNeverUsed ? max(observedTime, nodeUptime ?? 0) : observedTime
         }
         let showsAllTraffic = screening.entry.ready != nil && countsDeliveries && !record.mayChangeUnseen
-        return showsAllTraffic ? facts.now - screening.changedAt : nil
+        return max(observedTime, showsAllTraffic ? facts.now - screening.changedAt : 0)
     }
 }

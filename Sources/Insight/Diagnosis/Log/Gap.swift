@@ -32,6 +32,8 @@ package enum Gap: Hashable, Sendable, Codable {
     case clientsUnread
     /// The nodes are listed without their alarms.
     case alarmsUnknown
+    /// The broker has not answered its health checks, or a closed port must be tried again.
+    case healthUnread
     /// No recent answer tells the state of these nodes.
     case nodesUnknown([String])
     /// It is not known whether the nodes reach each other, because the broker's responses are held up by a node that it
@@ -63,6 +65,10 @@ package enum Gap: Hashable, Sendable, Codable {
     case observedBriefly(Queues, ids: [QueueID]?)
     /// The history of these queues does not show whether their messages are within the user's limit.
     case waitUnknown([QueueID])
+    /// These queues have not been empty within the user's limit, and nothing suggests that a message has stayed.
+    case waitUnproven([QueueID])
+    /// Messages wait in these queues, no history is available, and none was finished in the short time since the start.
+    case progressUnseen([QueueID])
     /// These patterns of wait limits match no queue.
     case unusedLimits([String])
     /// These objects look suspicious, and were not observed for long enough to tell whether they have a problem.
@@ -71,13 +77,10 @@ package enum Gap: Hashable, Sendable, Codable {
     case deliveriesNotCounted(Queues)
     /// A node has just left or joined, so the counters of these queues cannot prove a loss yet.
     case countersUnsettled(Queues)
-<<<<<<< HEAD
     /// There are signs that publishes reach no exchange, but the broker's counters cannot prove it.
     case publishesUnaccounted(reason: String)
-=======
     /// The messages of these queues cannot be added up for another reason.
     case notCounted(Queues, BalanceSheet.Obstacle)
->>>>>>> c4375bd1 (Diagnosis: let one balance decide whether messages are lost)
     /// The default exchange counts messages as dropped that may be direct replies.
     case directReplies(vhosts: [String])
     /// The destinations of these running shovels are unknown, because the user may not read the shovels' definitions.
@@ -89,6 +92,7 @@ package enum Gap: Hashable, Sendable, Codable {
     package var isInProgress: Bool {
         switch self {
         case .notRead, .suspectsUnread, .clientsUnread, .overdue, .repeated(.queues), .depthsUnknown: true
+        case .healthUnread, .progressUnseen: true
         default: false
         }
     }
@@ -134,6 +138,7 @@ package enum Gap: Hashable, Sendable, Codable {
             "make the Prometheus metrics of all nodes available, or check management_agent.disable_metrics_collector, "
                 + "management.disable_stats and management.rates_mode"
         case .waitUnknown: "observe for longer, or lower the limit"
+        case .progressUnseen: "observe for at least \(Standstill.minTime.asAge)"
         case .repeated: "check the broker's load and management.db_cache_multiplier"
         case .alarmsUnknown, .depthsUnknown: "this is temporary if a node is starting or overloaded"
         default: nil
@@ -148,7 +153,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .depthsUnknown(let queues): "the messages of \(queues.countText)"
         case .progressUnknown(let queues): "the progress of \(queues.countText)"
         case .pastUnknown(let source): "the last minutes of some \(source.rawValue)"
-        case .waitUnknown(let ids): "the wait limit of \(ids.map(\.name).listed)"
+        case .waitUnknown(let ids), .waitUnproven(let ids): "the wait limit of \(ids.map(\.name).listed)"
+        case .progressUnseen(let ids): "the progress of \(ids.map(\.name).listed)"
+        case .healthUnread: "whether the nodes accept new clients"
         case .unusedLimits(let patterns): "the wait limit for \(patterns.listed)"
         case .visitorsUnknown: "short-lived connections"
         case .otherVhosts: "other vhosts"
@@ -170,12 +177,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .observedBriefly(_, let ids?): (ids.count == 1 ? "queue " : "queues ") + ids.map(\.name).listed
         case .suspectsUnread(let queues), .observedBriefly(let queues, nil): queues.countText
         case .undecided(let objects): objects.map { "\($0.type.rawValue) \($0.title)" }.listed
-<<<<<<< HEAD
         case .deliveriesNotCounted(let queues), .countersUnsettled(let queues): "losses in \(queues.countText)"
         case .publishesUnaccounted: "whether all publishes reach an exchange"
-=======
         case .deliveriesNotCounted(let queues), .countersUnsettled(let queues), .notCounted(let queues, _): "losses in \(queues.countText)"
->>>>>>> c4375bd1 (Diagnosis: let one balance decide whether messages are lost)
         case .directReplies: "unroutable messages of the default exchange"
         case .shovelTargetsUnknown(let ids):
             (ids.count == 1 ? "the target of shovel " : "the targets of shovels ") + ids.map(\.name).listed
@@ -204,6 +208,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .repeated: "the broker repeats an old list"
         case .pastUnknown: "the broker has not supplied their history"
         case .waitUnknown: "the history does not show when the oldest message arrived"
+        case .waitUnproven: "the queue has not been empty in that time, so an old message may be among the newer ones"
+        case .progressUnseen: "messages wait, none has been finished yet, and the broker keeps no history"
+        case .healthUnread: "the health checks are not complete"
         case .unusedLimits: "no queue has such a name"
         case .visitorsUnknown: "the broker counts them, but does not show whose they are"
         case .withoutFigures, .depthsUnknown: "the broker lists them without statistics"
@@ -235,6 +242,13 @@ package enum Gap: Hashable, Sendable, Codable {
             let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
             return idsInVhost.isEmpty ? nil : .waitUnknown(idsInVhost)
         case .publishesUnaccounted: return self
+        case .waitUnproven(let ids):
+            let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
+            return idsInVhost.isEmpty ? nil : .waitUnproven(idsInVhost)
+        case .progressUnseen(let ids):
+            let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
+            return idsInVhost.isEmpty ? nil : .progressUnseen(idsInVhost)
+        case .healthUnread: return self
         case .otherVhosts: return nil
         case .depthsUnknown(let queues): return queues[vhost].map { .depthsUnknown([vhost: $0]) }
         case .progressUnknown(let queues): return queues[vhost].map { .progressUnknown([vhost: $0]) }
@@ -273,6 +287,7 @@ package enum Gap: Hashable, Sendable, Codable {
         if !unknownNodes.isEmpty { gaps.append(.nodesUnknown(unknownNodes)) }
         let isWaitingForUnknownNode = observed.nodes.contains { $0.isWaiting == true }
         if isWaitingForUnknownNode { gaps.append(.linksUnknown) }
+        if observed.health.isIncomplete, observed.contactFailure == nil { gaps.append(.healthUnread) }
         if !observed.overdue.isEmpty { gaps.append(.overdue(observed.overdue)) }
         for source in Source.allCases {
             guard let interval = observed.rationed[source], let readAt = observed.readAt[source] else { continue }
@@ -347,11 +362,12 @@ package enum Gap: Hashable, Sendable, Codable {
         let undecidedObjects = Set(facts.doubts.map(\.subject)).subtracting(facts.troubledObjects)
         if !undecidedObjects.isEmpty { gaps.append(.undecided(undecidedObjects.sorted { $0.id < $1.id })) }
         if ConnectionChurn.hasUnseenVisitors(facts) { gaps.append(.visitorsUnknown) }
-        let undecidedWaits = Set(WaitLimitExceeded.undecidedQueues(facts)).subtracting(unreadSuspects.map(\.id))
-        if !undecidedWaits.isEmpty { gaps.append(.waitUnknown(undecidedWaits.sorted())) }
+        gaps += WaitLimitExceeded.gaps(facts, except: Set(unreadSuspects.map(\.id)))
         let unusedPatterns = facts.waitLimits.unusedPatterns(in: observed.queues)
         if !unusedPatterns.isEmpty { gaps.append(.unusedLimits(unusedPatterns)) }
-        let brieflyObservedQueues = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
+        let motionlessQueues = facts.queues.filter(\.awaitsFirstProgress).map(\.id)
+        if !motionlessQueues.isEmpty { gaps.append(.progressUnseen(motionlessQueues)) }
+        let brieflyObservedQueues = facts.queues.filter { $0.isObservedTooBriefly && !$0.awaitsFirstProgress }.map(\.id)
         if !brieflyObservedQueues.isEmpty {
             gaps.append(.observedBriefly(Queues(brieflyObservedQueues), ids: brieflyObservedQueues))
         }

@@ -65,6 +65,7 @@ struct Observations: Sendable {
     private(set) var nodesChangedAt: Seconds?
     /// The nodes that have an alarm, for a user who may not list the nodes.
     private(set) var alarmed: [NodeReport] = []
+    private(set) var health = HealthChecks()
     private(set) var resources: [String: NodeRecord] = [:]
     private(set) var nodeCountsRecord = NodeCountsRecord()
     /// What the nodes themselves have counted; nil without usable metrics of all running nodes.
@@ -86,6 +87,9 @@ struct Observations: Sendable {
     private(set) var bindings: [BindingInfo] = []
     /// The queues that have lost their last binding, with that binding and the time at which it was first missed.
     private(set) var lostBindings: [QueueID: (binding: BindingInfo, at: Seconds)] = [:]
+    /// The latest bindings of queues that have disappeared, oldest first.
+    private(set) var unbindings: [Unbinding] = []
+    private var bindingsReadAt: Seconds = 0
     private(set) var policies: [PolicyInfo] = []
     private(set) var channels: [String: Tracked<ChannelInfo>] = [:]
     /// For how long each channel has had publishes that wait for their confirms.
@@ -166,6 +170,7 @@ struct Observations: Sendable {
         case .rationed(let intervals): rationed = intervals
         case .detailFailed(let reason): detailFailure = (reason, now)
         case .alarms(let list): alarmed = list
+        case .health(let checks): health = checks
         case .overview(let overview): record(overview, at: now)
         case .vhosts(let list): record(list, at: now)
         case .queues(let list): queues.record(list, at: now)
@@ -397,7 +402,9 @@ struct Observations: Sendable {
         // Forget the queues that no longer exist, but not at once: a queue that is being declared again may be missing
         // from the lists for a while.
         lostBindings = lostBindings.filter { queues[$0.key] != nil || now - $0.value.at < Self.gracePeriod }
+        defer { bindingsReadAt = now }
         guard list != bindings else { return }
+        unbindings = Unbinding.updating(unbindings, from: bindings, to: list, during: min(bindingsReadAt, now)...now)
         let boundQueues = Set(list.filter { $0.destinationType == .queue }.map(\.destinationID))
         lostBindings = lostBindings.filter { !boundQueues.contains($0.key) }
         for binding in bindings where binding.destinationType == .queue && !boundQueues.contains(binding.destinationID)

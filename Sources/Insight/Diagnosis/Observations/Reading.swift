@@ -11,6 +11,8 @@ package enum Reading: Sendable, Codable {
     case resources([NodeResources])
     /// The nodes that have an alarm, for a user who may not list the nodes.
     case alarms([NodeReport])
+    /// The broker's own verdict on its nodes. A broker that is not asked for it has no such reading.
+    case health(HealthChecks)
     case overview(Overview)
     case vhosts([VhostInfo])
     /// All queues with their statistics.
@@ -83,6 +85,7 @@ package enum Reading: Sendable, Codable {
         case .streamPublishers: .streamPublishers
         case .logins: .logins
         case .certificates: .certificates
+        case .health: nil
         case .broker, .contact, .failed, .queue, .channel, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
             .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .rationed, .detailFailed,
             .nodeCounters:
@@ -183,8 +186,7 @@ package struct NodeReport: Hashable, Sendable, Codable {
         self.since = since
         unreachable = node.partitions
         guard node.reportsAlarms else { return }
-        let flags = [(name: "memory", isRaised: node.memAlarm), (name: "disk", isRaised: node.diskFreeAlarm)]
-        alarms = flags.filter { $0.isRaised == true }.map(\.name)
+        alarms = node.alarms
     }
 }
 

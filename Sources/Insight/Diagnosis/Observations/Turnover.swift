@@ -28,6 +28,12 @@ struct Turnover: Sendable {
     /// Whether the last look found a connection that the previous look had not.
     var hasNewcomer: Bool { open.values.contains { $0.seenAt == lookedAt } }
 
+    /// The connections that have closed again soon, and those that are new at the last look and may do so.
+    var shortLivedNames: [String?] {
+        guard !visits.isEmpty else { return [] }
+        return visits.map(\.connection) + open.filter { $0.value.seenAt == lookedAt }.keys.map { $0 }
+    }
+
     /// Records a look at the user's connections. A connection that has closed since the previous look becomes a
     /// ``Visit`` if it was seen to open and stayed only briefly.
     mutating func record(_ connections: [ConnectionInfo], at now: Seconds) {

@@ -22,7 +22,7 @@ struct NodeDown: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         let nodes = facts.observed.nodes
-        return nodes.filter { $0.state != .running && $0.state != .unknown }.map { node in
+        let detections = nodes.filter { $0.state != .running && $0.state != .unknown }.map { node in
             let cause = Self(
                 node: node, serving: nodes.count(where: \.state.isServing), away: nodes.count(where: \.state.isAway),
                 nodes: nodes.count, hasMnesia: facts.observed.traits.has(.mnesia),
@@ -35,6 +35,7 @@ struct NodeDown: ProblemRule {
             if node.since != nil { detection.isBeginKnown = node.isSinceExact == true }
             return detection
         }
+        return detections + ClientsRefused.find(in: facts)
     }
 
     var summary: String {

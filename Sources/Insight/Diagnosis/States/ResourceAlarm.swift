@@ -24,7 +24,9 @@ struct ResourceAlarm: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         // `alarmed` stands in for the list of nodes if the user may not read their alarms from it.
         (facts.observed.nodes + facts.observed.alarmed).compactMap { node in
-            guard let alarms = node.alarms, !alarms.isEmpty, node.state.isServing else { return nil }
+            // The health check knows of an alarm up to 12 s before the list of nodes does.
+            let alarms = facts.observed.health.alarms[node.name] ?? node.alarms ?? []
+            guard !alarms.isEmpty, node.state.isServing else { return nil }
             let blocked = facts.observed.connections.values.map(\.info).filter { $0.state == "blocked" }
             let remedies = alarms.map { ByteUse.limitRemedy(for: $0 == "memory" ? .memory : .disk, facts) }
             return Self(

@@ -51,6 +51,9 @@ struct ClusterWatch: Sendable {
     /// Builds the cluster log from polled answers. It is not used for an endpoint that records a timeline itself.
     private var observer = ClusterObserver()
     private var nodeWatch: NodeWatch
+    private var healthWatch = HealthWatch()
+    /// The endpoint that was last asked for the health checks.
+    private var healthEndpoint = 0
     private var flowWatch = FlowWatch()
     private var formerLeaders = FormerLeaders()
     /// When a node last reported the members of a queue.
@@ -118,6 +121,7 @@ struct ClusterWatch: Sendable {
             plan.startsOver = true
         }
         guard mayAskNodes else { return plan }
+        if !scheduler.isPaused { planHealthChecks(contact, &plan, at: now) }
         let isLate = if let lateAt = lateTime(contact, scheduler) { lateAt <= now } else { false }
         // While a node is silent, the first overview does not arrive, so other requests must identify that node.
         let isFirstAnswerLate = isLate && contact.broker == nil
@@ -144,9 +148,25 @@ struct ClusterWatch: Sendable {
             roundTrip: scheduler.link.roundTrip
         )
         let (questions, wakeTime) = nodeWatch.plan(situation, at: now)
-        plan.questions = questions
-        plan.wakeAt = wakeTime
+        plan.questions += questions
+        plan.wakeAt = min(wakeTime, plan.wakeAt ?? wakeTime)
         return plan
+    }
+
+    private mutating func planHealthChecks(_ contact: Contact, _ plan: inout Plan, at now: Duration) {
+        guard contact.isConnected, contact.broker?.has(.alarmCheck) == true, !precautions.suspendsLists else { return }
+        if healthWatch.ask(at: now) {
+            healthEndpoint = contact.endpoint
+            plan.questions.append(NodeWatch.Question(kind: .health, endpoint: contact.endpoint))
+        }
+        plan.wakeAt = healthWatch.dueAt
+    }
+
+    /// The results of the broker's health checks.
+    func health(of cluster: Cluster) -> HealthChecks { healthWatch.checks(ownNode: nodeAskedForHealth(in: cluster)) }
+
+    private func nodeAskedForHealth(in cluster: Cluster) -> String? {
+        cluster.nodes.count == 1 ? cluster.nodes[0].name : nodeWatch.node(at: healthEndpoint)
     }
 
     /// Updates ``precautions``, and switches to a healthier endpoint if there is one. Returns whether the requests in
@@ -313,6 +333,10 @@ struct ClusterWatch: Sendable {
         switch answer {
         case .site(let nodeBehindEndpoint, _): identify(nodeBehindEndpoint, at: question.endpoint)
         case .identity(let broker): identity = broker
+        case .health(let checks):
+            healthWatch.receive(
+                checks, ownNode: nodeAskedForHealth(in: state.cluster), state.cluster, listedAt: state.nodes.sampledAt,
+                at: now)
         case .heartbeat(let heartbeat):
             if let node = nodeWatch.node(of: question) {
                 record(.heartbeat(heartbeat), by: node, during: askedAt...now, &state)

@@ -30,6 +30,8 @@ struct NodeWatch: Sendable {
             case terms(node: String)
             /// The queues' message counts, from the Prometheus metrics of `nodes`.
             case depths
+            /// The broker's health checks. ``HealthWatch`` plans this question.
+            case health
         }
 
         let kind: Kind
@@ -49,6 +51,7 @@ struct NodeWatch: Sendable {
         case depths([QueueCounts.Entry])
         case identity(EndpointCapabilities)
         case nodes([NodeInfo])
+        case health(HealthChecks)
         /// The request failed. The error is nil if the endpoint does not support this kind of question.
         case failed(EndpointError?)
     }
@@ -470,6 +473,7 @@ extension NodeWatch.Question {
             switch kind {
             case .site: return .site(node: try await source.overview().node, neighbours: endpoint.neighbours)
             case .heartbeat(let neighbour): return .heartbeat(await endpoint.heartbeat(of: neighbour))
+            case .health: return .health(await endpoint.healthChecks())
             case .identity: return .identity(try await endpoint.identity())
             case .nodes: return .nodes(try await endpoint.bareNodes())
             case .members:

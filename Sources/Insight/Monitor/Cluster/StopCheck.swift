@@ -82,8 +82,9 @@ package struct StopCheck: Hashable, Sendable {
 
         let clusterObjections: [Objection?] = [
             Self.absence(of: node, state.cluster) ?? Self.lossOfMajority(impact, stopping: node, queues, state.cluster),
+            Self.refusingPeers(of: node, state),
             Self.unsteadiness(beside: node, state.clusterLog),
-            Self.doubt(about: node, census, state),
+            Self.doubt(about: node, census, state) ?? Self.missingHealthChecks(state),
         ]
         let remainingQueues = queues.filter { !impact.transient.contains($0.id) }
         let risks =
@@ -91,7 +92,8 @@ package struct StopCheck: Hashable, Sendable {
             + Self.unavailability(impact)
         raise(clusterObjections, risks, accepting: acceptedRisks)
         unavailableQueues = impact.unavailable
-        notes = Self.alarms(beside: node, state) + (clients.value?.notes ?? [])
+        let remarks = Self.refusingPeers(of: node, state) == nil ? Self.refusals(beside: node, state) : []
+        notes = remarks + Self.alarms(beside: node, state) + (clients.value?.notes ?? [])
     }
 
     /// Checks whether a restarted node has caught up. There is no objection once the node is running and all its queue
@@ -164,6 +166,31 @@ package struct StopCheck: Hashable, Sendable {
         return Objection(answer: .wait, reason: "\(reason), until \(returningNode.name) has caught up")
     }
 
+    /// Returns an objection if the peers that accept new clients are no majority, because some running ones refuse them.
+    private static func refusingPeers(of node: String, _ state: MonitorState) -> Objection? {
+        let refusals = refusals(beside: node, state)
+        guard !refusals.isEmpty else { return nil }
+        let runningPeers = state.cluster.nodes.count { $0.name != node && $0.state == .running }
+        if Quorum(of: state.cluster.nodes.count).isMet(by: runningPeers - refusals.count) { return nil }
+        return Objection(
+            answer: .no, reason: "too few nodes could take over its clients: " + refusals.joined(separator: "; "))
+    }
+
+    /// One clause for each running node that would remain, and refuses new clients.
+    private static func refusals(beside node: String, _ state: MonitorState) -> [String] {
+        state.health.refusals.compactMap { refusal in
+            let isRunning = refusal.node.map { state.cluster[$0]?.state == .running } ?? true
+            guard refusal.node != node, isRunning else { return nil }
+            return "\(refusal.node ?? "a node") refuses new clients (\(refusal.reason.text))"
+        }
+    }
+
+    private static func missingHealthChecks(_ state: MonitorState) -> Objection? {
+        guard state.health.isIncomplete else { return nil }
+        return Objection(
+            answer: .unknown, reason: "it is not known yet whether the nodes accept new clients", awaitsData: true)
+    }
+
     /// Returns an objection if a node other than `node` was recently frozen or cut off, because that is likely to
     /// recur. A single restart does not count, because it may have been planned.
     private static func unsteadiness(beside node: String, _ log: ClusterLog) -> Objection? {
@@ -197,7 +224,7 @@ package struct StopCheck: Hashable, Sendable {
     /// One clause for each resource alarm of the nodes that would remain.
     private static func alarms(beside node: String, _ state: MonitorState) -> [String] {
         (state.nodes.value ?? []).filter { $0.name != node }.flatMap { peer in
-            [("memory", peer.memAlarm), ("disk", peer.diskFreeAlarm)].filter { $1 == true }.map { resource, _ in
+            (state.health.alarms[peer.name] ?? peer.alarms).map { resource in
                 "\(peer.name) has a \(resource) alarm, which blocks publishers on all nodes"
             }
         }

@@ -71,6 +71,16 @@ struct MonitorCore: Sendable {
         store.state.interval = demand.interval
     }
 
+    /// Copies the results of the health checks into the state. A change is published at once.
+    private mutating func writeHealth(at now: Duration) {
+        let health = cluster.health(of: store.state.cluster)
+        guard health != store.state.health else { return }
+        // That the first question has been sent is no news.
+        let isNews = store.state.health != HealthChecks() || !health.refusals.isEmpty || !health.alarms.isEmpty
+        store.state.health = health
+        if isNews { publisher.noteUrgent(at: now) }
+    }
+
     /// Processes one event. It updates the state, plans the next requests to the endpoint and questions to single
     /// nodes, and decides whether the state should be published now. While the monitor rests, it sends nothing and sets
     /// no wake-up.
@@ -89,6 +99,7 @@ struct MonitorCore: Sendable {
         var output = Output(requests: dispatch(at: now), questions: plan.questions)
 
         writeCluster(at: now)
+        writeHealth(at: now)
         let isReviewDue = reviewTimes.contains { $0 <= now }
         if headline != previousHeadline || isReviewDue { publisher.noteUrgent(at: now) }
         if publisher.decide(awaitsAnswers: !scheduler.inFlight.isEmpty, at: now) {

@@ -67,6 +67,7 @@ struct Survey: Sendable {
     private var contactFailure: String?
     private var nodes: [NodeReport]?
     private var nodesError: EndpointError?
+    private var health = HealthChecks()
     private var overdue: [Source] = []
     private var rationed: [Source: Int] = [:]
     private var backlogs: [Backlog] = []
@@ -314,6 +315,7 @@ struct Survey: Sendable {
         let failure = state.status == .connecting ? contactFailure : state.status.error?.message
         let previousFailure = exchange(&contactFailure, with: failure)
         if failure != previousFailure { record(.contact(failure: failure), at: now) }
+        if exchange(&health, with: state.health) != state.health { record(.health(state.health), at: now) }
         let reports = state.nodeReports
         // Report an error of the node list only if the broker itself has answered with it.
         let error = state.nodes.error.flatMap { $0.isUnanswered ? nil : $0 }

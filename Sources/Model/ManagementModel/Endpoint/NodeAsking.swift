@@ -8,6 +8,9 @@ package protocol NodeAsking: Sendable {
     /// to. No credentials are sent.
     func heartbeat(of neighbour: String?) async -> Heartbeat
 
+    /// Asks for the alarms, and whether the endpoint's node and its ``neighbours`` accept new clients.
+    func healthChecks() async -> HealthChecks
+
     /// The status of each member of a quorum queue, as seen from the node that the endpoint is connected to. RabbitMQ
     /// 4.3 waits 2 s for each unresponsive member, and earlier releases wait 12 s.
     /// - Throws: ``EndpointError/notFound(_:)`` if the queue does not exist, or if the broker does not support this

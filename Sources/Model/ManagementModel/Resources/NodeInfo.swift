@@ -145,6 +145,9 @@ extension NodeInfo {
     /// Whether the broker has said if the node has an alarm.
     package var reportsAlarms: Bool { memAlarm != nil || diskFreeAlarm != nil }
 
+    /// The resources that have an alarm: "memory", "disk" or both.
+    package var alarms: [String] { (memAlarm == true ? ["memory"] : []) + (diskFreeAlarm == true ? ["disk"] : []) }
+
     /// The state according to the node list. RabbitMQ keeps `being_drained` set after a drained node has stopped, which
     /// distinguishes a deliberate stop from a failure.
     package var state: NodeState {

@@ -171,6 +171,7 @@ struct SimulatedConsole: CustomStringConvertible {
         let none = Reply<NodeWatch.Answer>(at: now + 0.01, result: .success(.failed(nil)))
         switch question.kind {
         case .terms, .depths: return none
+        case .health: return Reply(at: now + 0.01, result: .success(.health(HealthChecks())))
         case .identity: return send(to: node(behind: question.endpoint), limit: 8, atOnce).map { .identity(broker) }
         case .site:
             let reachesOthers =

@@ -47,6 +47,8 @@ LONG_HOST = "orders-mq-server-{}.orders-mq-nodes.payments-prod"
 CALLS = {
     "drain": "rpc:call(N, rabbit_maintenance, drain, [])",
     "revive": "rpc:call(N, rabbit_maintenance, revive, [])",
+    "suspend": "rpc:call(N, rabbit_maintenance, suspend_all_client_listeners, [])",
+    "resume": "rpc:call(N, rabbit_maintenance, resume_all_client_listeners, [])",
     "alarm": "rpc:call(N, vm_memory_monitor, set_vm_memory_high_watermark, [{absolute, 1}])",
     "clear": "rpc:call(N, vm_memory_monitor, set_vm_memory_high_watermark, [0.6])",
     "stop-app": "rpc:call(N, rabbit, stop, [])",

@@ -229,6 +229,10 @@ enum FailoverView {
             return "\(node.name) is in maintenance: its quorum queue members are stopped."
         }
         guard !state.monitor.cluster.isOutOfContact else { return "No node answers." }
+        if let refusal = state.monitor.health.refusals.first {
+            let others = Figures.andMore(state.monitor.health.refusals.count - 1, before: ", ")
+            return "\(refusal.node ?? "A node") refuses new clients\(others)."
+        }
         guard !state.monitor.cluster.hasUnknownNodes else { return "The state of some nodes is not known." }
         if state.monitor.capabilities?.has(.singleLeader) == true {
             let followers = state.monitor.nodes.value?.compactMap(\.followers).first

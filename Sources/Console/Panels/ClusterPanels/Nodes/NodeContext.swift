@@ -22,6 +22,7 @@ package struct NodeContext: Hashable, Sendable {
     private var nodes: [String: ClusterNode] = [:]
     /// A description of which nodes are on each side of a network partition; nil if there is no partition.
     package private(set) var partition: String?
+    private(set) var health = HealthChecks()
     /// Nil until the queues are loaded.
     private var queues: [QueueInfo]?
     /// Each node's largest replication lag, in log entries.
@@ -40,6 +41,7 @@ package struct NodeContext: Hashable, Sendable {
         let cluster = monitor.cluster
         for node in cluster.nodes { nodes[node.name] = node }
         partition = cluster.partition
+        health.refusals = monitor.health.refusals
         queues = monitor.queues.value?.items
         countsAllQueues = monitor.loadedReplicas.value?.omission == nil
         for queue in monitor.leadership.value ?? [] {

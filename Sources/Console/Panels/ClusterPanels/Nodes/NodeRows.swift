@@ -204,6 +204,7 @@ package enum NodeWords {
         if !node.partitions.isEmpty {
             return "cannot reach \(node.partitions.joined(separator: ", ")): the cluster is partitioned."
         }
+        if let reason = context.health.refusal(of: node.name) { return "refuses new clients: \(reason.text)." }
         if let share = NodeRows.memoryShare(node), share > NodeRows.highMemoryShare {
             return "memory is at \(Figures.percent(share)) % of the limit at which publishers are blocked."
         }

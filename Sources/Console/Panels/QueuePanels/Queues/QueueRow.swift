@@ -50,7 +50,7 @@ package final class QueueRow: Sendable {
         problems = context.problems[.queue(id)]
         purpose = context.log.roles[id] ?? .work
         uncounted = context.log.uncounted[id]
-        use = context.uses[id]
+        use = context.uses[id] == .awaitsHistory ? nil : context.uses[id]
         age = queue.messages == 0 ? nil : context.log.ages?[id]
     }
 
@@ -100,6 +100,9 @@ package final class QueueRow: Sendable {
 
     /// The age for sorting and filtering: 0 for an empty queue, and nil if it is unknown.
     var ageSeconds: Int? { queue.messages == 0 || queue.isStream ? 0 : age?.seconds }
+
+    /// The most that its age can be, in seconds; nil if that is ``ageSeconds``.
+    var maxAgeSeconds: Double? { queue.isStream ? nil : age?.upperBound }
 
     /// "4m", "≥9m" or "–". Empty for an empty queue and for a stream, in which no message waits.
     package var ageText: String { age?.text ?? (ageSeconds == nil ? Figures.notProvided : "") }

@@ -81,7 +81,8 @@ enum QueueRows {
             }.trends { $0.trend(endingAt: $0.seenAt)($1) }.id("trend"), by: .trend),
         .init(
             ofRow: .age("AGE", 6, 2, "how long its oldest message has waited; ≥ if it may be much longer", \.ageSeconds)
-                .written(\.ageText).styled(.warning, if: \.waitsTooLong).field("age"), by: .age),
+                .written(\.ageText).styled(.warning, if: \.waitsTooLong).upTo(\.maxAgeSeconds).field("age"),
+            by: .age),
         .init(ofRow: .field("net", "change in ready messages over the last minute", count: \.outlook.netPerMinute)),
         .init(
             ofRow: .number("OUTLOOK", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)

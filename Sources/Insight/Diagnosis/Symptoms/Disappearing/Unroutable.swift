@@ -10,7 +10,7 @@ struct Unroutable: ProblemRule, LossBeforeQueues {
     static let kind = Problem.Kind.unroutable
     static let layer = Layer.symptom(.disappearing)
     static let needs: [Source] = [.vhosts, .channels]
-    static let explains: Set<Problem.Kind> = [.silentPublisher]
+    static let explains: Set<Problem.Kind> = [.silentPublisher, .lostBinding]
 
     /// This many messages may be published before their binding exists, for example when an application starts.
     private static let toleratedMessages = 4
@@ -20,6 +20,9 @@ struct Unroutable: ProblemRule, LossBeforeQueues {
     /// rate, because rates are sampled at different moments and never add up exactly. `ofVhost` applies to the vhost's
     /// total, and `ofExchange` to a single exchange.
     private static let intendedMargin = (ofVhost: 2.0, ofExchange: 0.1)
+
+    /// An unbinding explains a loss if the vhost's rate of unroutable messages has risen by this factor since.
+    private static let minRiseByUnbinding = 2.0
 
     /// The exchange types that are used for publish/subscribe, where a message without a subscriber can be normal.
     private static let subscriptionTypes: Set<String> = ["topic", "fanout", "headers"]
@@ -37,6 +40,8 @@ struct Unroutable: ProblemRule, LossBeforeQueues {
     let mayBeIntended: Bool
     var libraries: [ClientLibrary] = []
     var lostCount = 0
+    /// The bindings with whose removal the loss began, and how many messages have been unroutable since.
+    var origin: (bindings: [BindingInfo], messages: Int)?
 
     private typealias Exchange = Observations.Tracked<ExchangeInfo>
 
@@ -179,11 +184,13 @@ struct Unroutable: ProblemRule, LossBeforeQueues {
         // The default exchange is implicitly bound to every queue.
         let hasBindings = exchange.map { $0.name.isEmpty || bindings?.isEmpty == false }
         let droppedCount = loss.vhost.history.map(\.dropped).change(over: window)
+        let origin = exchange.flatMap { findOrigin(of: loss, at: $0, facts) }
+        let isForSubscribers = exchange?.type.map(subscriptionTypes.contains) ?? true
         var cause = Self(
             perSecond: perSecond, period: window, isReturned: droppedCount == 0,
             clients: namesClients ? channels.compactMap { facts.client(of: $0.info) } : [],
             hasBindings: hasBindings,
-            mayBeIntended: exchange?.type.map(subscriptionTypes.contains) ?? true)
+            mayBeIntended: isForSubscribers && origin == nil, origin: origin)
         cause.libraries = facts.libraries(of: cause.clients)
         // The vhost's counter may include the messages of other exchanges.
         let ownShare = min(1, perSecond / loss.rate)
@@ -193,13 +200,55 @@ struct Unroutable: ProblemRule, LossBeforeQueues {
         }
         // The loss explains why a bound queue has stopped receiving messages.
         let starvedQueues = boundQueues.filter { facts.isOpen(.silentPublisher, $0) }
+        let unboundQueues = (origin?.bindings ?? []).map { BrokerObject.queue($0.destinationID) }
         let toleratedPause = window / 2
+        let lasted = loss.counter.risingFor(atRate: loss.rate, minGap: toleratedPause)
         let isSilentLoss = !cause.isReturned && !cause.mayBeIntended
         let subject = exchange.map { BrokerObject.exchange($0.id) } ?? BrokerObject(.vhost, name)
         return cause.detection(
-            isSilentLoss ? .critical : .warning, subject, with: starvedQueues,
-            lasted: loss.counter.risingFor(atRate: loss.rate, minGap: toleratedPause),
+            isSilentLoss ? .critical : .warning, subject,
+            with: unboundQueues + starvedQueues + queuesCutOff(from: name, for: lasted, facts), lasted: lasted,
             chart: (.unroutable, loss.counter))
+    }
+
+    /// The removed bindings of an exchange with which the loss began, and the number of unroutable messages since then.
+    /// The binding of a deleted queue does not count, because a subscriber may leave.
+    private static func findOrigin(of loss: Loss, at exchange: ExchangeInfo, _ facts: Facts) -> (
+        bindings: [BindingInfo], messages: Int
+    )? {
+        let counter = loss.counter
+        let candidates = facts.observed.unbindings.filter {
+            $0.binding.sourceID == exchange.id && facts.observed.queues[$0.binding.destinationID] != nil
+        }
+        // The exchange's own count is needed if others lose messages too.
+        let isOnlyLeak = loss.suspects.count { $0.isOptional || losesSteadily($0, facts) } <= 1
+        let ownCounter = isOnlyLeak ? counter : facts.observed.exchanges[exchange.id]?.unrouted ?? counter
+        let earlierBindings = (facts.problem(kind, of: .exchange(exchange.id))?.cause as? Self)?.origin?.bindings ?? []
+        for unbinding in candidates {
+            let age = ownCounter.end - unbinding.time.lowerBound
+            let timeBefore = min(ownCounter.span - age, facts.periods.trend)
+            let countSince = ownCounter.change(over: age)
+            let countBefore = ownCounter.change(over: age + max(0, timeBefore)) - countSince
+            let rateBefore = timeBefore > 0 ? max(0, Double(countBefore) / timeBefore) : 0
+            // The rise must follow at once. It is judged over a time that is long enough to show a steady loss.
+            let timeAfter = min(age, unbinding.time.upperBound - unbinding.time.lowerBound + facts.periods.recent)
+            let countAfter = countSince - ownCounter.change(over: age - timeAfter)
+            let hasRisen = Double(countAfter) > minRiseByUnbinding * rateBefore * timeAfter + Double(toleratedMessages)
+            guard hasRisen || earlierBindings.contains(unbinding.binding) else { continue }
+            let bindings = candidates.filter { $0.time == unbinding.time }.map(\.binding)
+            return (bindings, max(0, countSince - Int(rateBefore * age)))
+        }
+        return nil
+    }
+
+    /// The queues of a vhost that have no binding, and have received nothing since the loss began. They were probably
+    /// unbound before Warren was watching.
+    private static func queuesCutOff(from vhost: String, for seconds: Seconds, _ facts: Facts) -> [BrokerObject] {
+        facts.silences.filter { silence in
+            let id = silence.queue.id
+            guard id.vhost.exact == vhost.exact, let routing = facts.routing else { return false }
+            return routing.bindingsToQueue[id] == nil && abs(silence.seconds - seconds) <= facts.periods.recent
+        }.map(\.queue.object)
     }
 
     /// Whether the exchanges that may drop messages on purpose account for everything that a vhost has ever dropped.
@@ -256,6 +305,11 @@ struct Unroutable: ProblemRule, LossBeforeQueues {
     var summary: String {
         let from = clients.isEmpty ? "" : " from \(clients.map(\.name).distinctNames.listed)"
         let verb = isReturned ? "returns" : "drops"
+        if let origin {
+            let queues = origin.bindings.map(\.destination).distinctNames
+            return "\(verb) \(perSecond.perSecond)\(from) as unroutable: about \(origin.messages.counting("message")) "
+                + "since \(queues.listed) \(queues.count == 1 ? "was" : "were") unbound"
+        }
         let reason = hasBindings == false ? "it has no binding" : "no binding matches"
         let caveat = mayBeIntended ? "; this may be intended" : ""
         return "\(verb) \(perSecond.perSecond)\(from) as unroutable: \(reason) (\(period.asAverage))\(caveat)"
@@ -272,8 +326,13 @@ struct Unroutable: ProblemRule, LossBeforeQueues {
     var remedies: [Remedy] {
         // Warren can offer to bind a queue only if it knows the exchange.
         let isExchangeKnown = hasBindings != nil
+        let bindAgain = origin?.bindings.first.map { binding in
+            let key = binding.routingKey.isEmpty ? "" : " with the key \(binding.routingKey)"
+            return "Bind \(binding.destination) again\(key), or stop publishing these messages."
+        }
         let bind = Remedy(
-            isExchangeKnown ? .bind : nil, "Bind a queue for their routing key, or correct the key in the publisher.")
+            isExchangeKnown ? .bind : nil,
+            bindAgain ?? "Bind a queue for their routing key, or correct the key in the publisher.")
         let addAlternateExchange = Remedy(
             "Give the exchange an alternate exchange, which keeps such messages and shows their keys.")
         return [bind, addAlternateExchange, .setting(\.unroutable, in: libraries)].compactMap { $0 }
@@ -286,5 +345,16 @@ extension Observations.Tracked<ExchangeInfo> {
     /// message is routed to several queues, which can hide a loss.
     fileprivate var unrouted: Timeline<Int> {
         info.unroutable == nil ? history.map { $0.published - $0.accepted } : history.map(\.dropped)
+    }
+}
+
+extension Facts {
+    /// Whether an open problem already says that messages are unroutable since this queue was unbound.
+    func reportsUnbinding(of queue: QueueID) -> Bool {
+        observed.unbindings.contains { unbinding in
+            guard unbinding.binding.destinationID == queue else { return false }
+            let cause = problem(.unroutable, of: .exchange(unbinding.binding.sourceID))?.cause as? Unroutable
+            return cause?.origin?.bindings.contains(unbinding.binding) == true
+        }
     }
 }

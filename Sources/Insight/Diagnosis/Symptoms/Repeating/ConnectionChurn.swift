@@ -22,6 +22,9 @@ struct ConnectionChurn: ProblemRule {
     /// connections are lost in the noise.
     private static let maskingRate = 5.0
 
+    /// Connections that publish at least this many messages each are batch jobs, which are not reported.
+    private static let minBatchSize = 10.0
+
     let clientName: String?
     /// New connections per second on the whole broker; nil if the broker does not count them.
     let brokerPerSecond: Double?
@@ -88,7 +91,8 @@ struct ConnectionChurn: ProblemRule {
                 // A job that has finished leaves unlisted publishes too.
                 facts.observed.vhosts[vhost]?.history.map(\.published).rises(over: facts.periods.recent) == true
             else { return nil }
-            let matchesConnectionRate = unlistedRate >= connectionRate / 2
+            let matchesConnectionRate =
+                unlistedRate >= connectionRate / 2 && unlistedRate < minBatchSize * connectionRate
             let dominatesVhost = unlistedRate > 2 * listedRate
             return matchesConnectionRate && dominatesVhost ? (vhost.wrappedValue, unlistedRate) : nil
         }
@@ -97,7 +101,9 @@ struct ConnectionChurn: ProblemRule {
     /// One detection for each user whose short-lived connections appear in enough recent readings of the connection
     /// list. Below, a look is one such reading, and a visit is a connection that opened and soon closed again.
     private static func detectionsByUser(brokerRate: Double?, _ facts: Facts) -> [Detection] {
-        facts.observed.turnover.compactMap { user, turnover in
+        // Until the publishes can be measured, a batch job looks the same.
+        guard facts.observedFor >= facts.lag else { return [] }
+        return facts.observed.turnover.compactMap { user, turnover in
             let subject = BrokerObject(.user, user.wrappedValue)
             let looks = turnover.looks.filter { facts.now - $0 <= facts.patience }
             let visits = turnover.visits.filter { facts.now - $0.seenAt <= facts.patience }
@@ -114,6 +120,7 @@ struct ConnectionChurn: ProblemRule {
             let cause = Self(
                 clientName: turnover.clientName, brokerPerSecond: brokerRate,
                 publishesPerSecond: unlistedPublishes(in: vhost, facts))
+            guard !cause.isBatchJob else { return nil }
             return cause.detection(
                 .warning, subject, with: client + [BrokerObject(.vhost, vhost)],
                 lasted: facts.now - (visits.first?.seenAt ?? 0))
@@ -142,13 +149,22 @@ struct ConnectionChurn: ProblemRule {
             window >= facts.lag,
             let vhostPublishes = facts.observed.vhosts[vhost.exact]?.history.map(\.published)
         else { return nil }
-        let channelRates = facts.channels(in: vhost).map { channel in
+        // The list may have caught a short-lived connection too.
+        let visitors = facts.observed.turnover.values.reduce(into: Set<String?>()) { $0.formUnion($1.shortLivedNames) }
+        let lastingChannels = facts.channels(in: vhost).filter { !visitors.contains($0.info.connectionName) }
+        let channelRates = lastingChannels.map { channel in
             // A channel that is too new to have a history is counted with the rate that the broker reports for it.
             channel.history.span >= facts.lag
                 ? channel.history.map(\.published).rate(over: window) : channel.info.messageStats?.publish?.rate ?? 0
         }
         let listedRate = channelRates.reduce(0, +)
         return (listed: listedRate, rest: vhostPublishes.rate(over: window) - listedRate)
+    }
+
+    /// Whether the connections carry many messages each, even if all new connections of the broker are this client's.
+    private var isBatchJob: Bool {
+        guard let publishesPerSecond, let brokerPerSecond, publishesPerSecond > 0 else { return false }
+        return publishesPerSecond >= Self.minBatchSize * brokerPerSecond
     }
 
     var size: Double { publishesPerSecond ?? 0 }

@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenManagementModel
 import WarrenTopology
 
@@ -92,7 +93,11 @@ struct Retries: Sendable {
     /// `queue`.
     private static func delayQueueLoops(of queue: QueueFacts) -> [Loop] {
         let facts = queue.facts
-        let delayQueues = (facts.deadLetterSources[queue.id] ?? []).filter { $0.role == .delay && $0.latest.ready > 0 }
+        // The routes may not show where a shared delay queue leads, because each message keeps its own key. More
+        // deliveries than publishes then show that messages return.
+        let getsMessagesBack = queue.history.map(\.unread).change(over: facts.periods.trend) < 0
+        let candidates = (facts.deadLetterSources[queue.id] ?? []) + (getsMessagesBack ? queue.deadLetterTargets : [])
+        let delayQueues = candidates.filter { $0.role == .delay && $0.latest.ready > 0 }.uniqued(on: \.id)
         return delayQueues.compactMap { retry -> Loop? in
             // A consumer either rejects a failed message into the delay queue, or publishes a copy there and
             // acknowledges the original. The second case can be recognised only by the delay queue's name.
@@ -100,11 +105,20 @@ struct Retries: Sendable {
             guard isRejected || Purpose.retryQueue.matches(retry.id.name) else { return nil }
             // The ack of a message that was copied to the delay queue does not count as finishing it.
             return Loop(
-                retryQueue: retry, waiting: retry.ready,
+                retryQueue: retry, waiting: isRejected ? share(of: queue, in: retry) : retry.ready,
                 failures: isRejected ? queue.history.map(\.discarded) : retry.published, fresh: queue.published,
                 finished: queue.settled.subtracting(retry.published),
                 delay: Seconds(milliseconds: retry.rules.messageTTL ?? 0))
         }
+    }
+
+    /// How many messages of a queue wait in the delay queue into which it rejects them. If other queues use that too,
+    /// these are the messages that were published to it, and are neither finished nor in it.
+    private static func share(of queue: QueueFacts, in retry: QueueFacts) -> Timeline<Int> {
+        guard retry.failingSources.contains(where: { $0.id != queue.id }) else { return retry.ready }
+        let mostWaiting = retry.ready.rows.map(\.value).max() ?? 0
+        // The messages may be older than the counters, and a loop has at least one.
+        return queue.history.map { max(1, min($0.published - $0.settled - $0.total, mostWaiting)) }
     }
 
     /// The loops through a framework's scheduling queues, from which a worker takes each retry and holds it until it is

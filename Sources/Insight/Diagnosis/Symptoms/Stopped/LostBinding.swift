@@ -18,6 +18,7 @@ struct LostBinding: ProblemRule {
             guard let queue = facts.queue(id), queue.hasConsumers, facts.hasCounters,
                 let exchangePublishes = facts.observed.exchanges[loss.binding.sourceID]?.history.map(\.published)
             else { return nil }
+            guard !facts.reportsUnbinding(of: id) else { return nil }
             let unboundFor = facts.now - loss.at
             let unboundAndIdleFor = min(unboundFor, queue.published.unchangedFor)
             guard unboundAndIdleFor >= facts.patience, exchangePublishes.rises(over: facts.patience) else { return nil }

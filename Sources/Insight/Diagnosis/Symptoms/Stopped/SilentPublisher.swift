@@ -19,6 +19,8 @@ struct SilentPublisher: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.silences.compactMap { silence in
             let queue = silence.queue
+            // The publisher is still at work, but its messages no longer reach this queue.
+            guard !facts.reportsUnbinding(of: queue.id) else { return nil }
             let earlierCause = facts.problem(kind, of: queue.object)?.cause as? Self
             // The history that showed a client grows old, so an earlier finding holds while that client is connected.
             func clients(of channels: [ChannelInfo], or earlier: [Client]?) -> [Client] {

@@ -154,3 +154,28 @@ extension QueueFacts {
     /// a dead-letter exchange but no TTL of its own.
     var mayBeDelayQueue: Bool { !wasConsumed && rules.deadLetterExchange != nil && rules.messageTTL == nil }
 }
+
+extension QueueFacts {
+    /// Whether messages have waited without progress since Warren first saw the queue, and that is both its whole history
+    /// and too short for a ``Standstill``. Its consumers may have been dead for hours.
+    var awaitsFirstProgress: Bool {
+        guard !facts.observed.keepsSamples || record.lacksSamples, facts.hasCounters else { return false }
+        guard history.last != nil, history.span < facts.scaled(Standstill.minTime) else { return false }
+        guard role == .work, isServing, !facts.troubledObjects.contains(object) else { return false }
+        // No counter would show the progress of other protocols.
+        guard record.uncountedAt == nil else { return false }
+        let waiting = holdsScheduledTasks ? ready : history.map { $0.ready + $0.unacked }
+        guard waiting.rows.allSatisfy({ $0.value > 0 }) else { return false }
+        // Rejecting a message for good is progress too, and shows as more deliveries than the consumers hold.
+        let finished = history.map { $0.firstDeliveries - $0.unacked + $0.emptyPolls }
+        let hasProgressed =
+            settled.rows.count > 1 || finished.change(over: history.span) > latest.unacked
+            || total.notFallenFor < total.span
+        guard !hasProgressed else { return false }
+        // Messages that nothing has ever read, and that get no more, are parked. The metrics cannot show that, because
+        // they forget the deliveries of a channel when it closes.
+        let remembersConsumers = facts.observed.overview?.counterSource == nil
+        let isParked = remembersConsumers && !wasConsumed && total.rows.count == 1
+        return !isParked
+    }
+}

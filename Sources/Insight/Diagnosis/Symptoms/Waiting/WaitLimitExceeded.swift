@@ -23,6 +23,9 @@ struct WaitLimitExceeded: ProblemRule {
     static let layer = Layer.symptom(.waiting)
     static let explains = NoConsumer.explains
 
+    /// Consumers collect batches if they take this many messages between two samples without an acknowledgement.
+    private static let minBatchSize = 10
+
     let age: MessageAge
     let limit: Seconds
     let total: Int
@@ -51,19 +54,56 @@ struct WaitLimitExceeded: ProblemRule {
             let queue = facts.queue(id), queue.age != nil, !queue.hasPriorities
         else { return false }
         let redeliveries = queue.waitingSymptom?.standstill?.redeliveries(in: queue) ?? 0
-        return detection.key.kind != .workWaits || redeliveries == 0
+        // The age does not show a message that the others overtake either.
+        let mayHideOldMessage = queue.waitingSymptom?.lingeringFor.map { $0 > facts.waitLimits[id] ?? 0 } ?? false
+        return detection.key.kind != .workWaits || (redeliveries == 0 && !mayHideOldMessage)
     }
 
-    /// The queues whose messages may be over their limit, although that cannot be shown.
-    static func undecidedQueues(_ facts: Facts) -> [QueueID] {
-        facts.queues.filter { queue in
-            guard let limit = facts.waitLimits[queue.id], queue.latest.total > 0 else { return false }
-            let knownTime = min(limit, queue.history.span)
-            guard let age = queue.age else { return queue.occupiedFor >= knownTime }
-            guard Seconds(age.seconds) <= limit else { return false }
-            let mayStarve = queue.hasPriorities && queue.ready.duration { $0 > 0 } >= knownTime
-            return age.predatesHistory || mayStarve
-        }.map(\.id)
+    /// What the readings say about a limit that is not known to be exceeded.
+    private enum Compliance {
+        case kept
+        /// It may be exceeded, but nothing suggests that.
+        case unproven
+        /// There is a reason to think that it is exceeded.
+        case doubtful
+    }
+
+    /// The gaps for the queues whose messages may be over their limit, although that cannot be shown.
+    static func gaps(_ facts: Facts, except unread: Set<QueueID>) -> [Gap] {
+        var queues: [Compliance: [QueueID]] = [:]
+        for queue in facts.queues where queue.latest.total > 0 && !unread.contains(queue.id) {
+            guard let limit = facts.waitLimits[queue.id], Seconds(queue.age?.seconds ?? 0) <= limit else { continue }
+            queues[compliance(of: queue, with: limit), default: []].append(queue.id)
+        }
+        return [queues[.doubtful].map(Gap.waitUnknown), queues[.unproven].map(Gap.waitUnproven)].compactMap { $0 }
+    }
+
+    /// An age is a lower bound, so it proves that a limit is kept only if it cannot be much higher.
+    private static func compliance(of queue: QueueFacts, with limit: Seconds) -> Compliance {
+        let knownTime = min(limit, queue.history.span)
+        let wasEmptyInTime = queue.occupiedFor < knownTime
+        let expiresInTime =
+            queue.role == .delay && !queue.rules.keepsDeadLetters
+            && queue.rules.messageTTL.map { Seconds(milliseconds: $0) <= limit } == true
+        if wasEmptyInTime || expiresInTime { return .kept }
+        guard let age = queue.age else { return .doubtful }
+        let mayStarve = queue.hasPriorities && queue.ready.duration { $0 > 0 } >= knownTime
+        if age.predatesHistory || mayStarve { return .doubtful }
+        guard age.mayBeHigher else { return .kept }
+        return keepsReturningToOneLevel(queue, over: limit) ? .doubtful : .unproven
+    }
+
+    /// Whether the queue's lowest level is the same in each third of a time, as when one job hangs while the others
+    /// pass. Scheduled tasks and batches have such a level without any old message.
+    private static func keepsReturningToOneLevel(_ queue: QueueFacts, over limit: Seconds) -> Bool {
+        let thirds = queue.history.valuesByThird(over: limit)
+        guard Set(thirds.map { $0.map(\.total).min() }).count == 1, !queue.holdsScheduledTasks else { return false }
+        let collectsBatches = thirds.allSatisfy { samples in
+            zip(samples, samples.dropFirst()).contains { earlier, later in
+                later.settled == earlier.settled && later.delivered - earlier.delivered >= minBatchSize
+            }
+        }
+        return !collectsBatches
     }
 
     var summary: String {
