@@ -35,7 +35,8 @@ struct Samples: Decodable {
     private static let validRange = 0...1e18
     /// The metrics that the diagnosis and the audit use.
     private static let counterNames = [
-        "messages", "messages_ready", "messages_unacknowledged", "mem_used", "disk_free", "fd_used", "publish", "confirm",
+        "messages", "messages_ready", "messages_unacknowledged", "mem_used", "disk_free", "fd_used", "publish",
+        "confirm",
         "deliver_get", "deliver_no_ack", "get_no_ack", "get_empty", "ack", "redeliver", "drop_unroutable",
         "return_unroutable",
     ]
@@ -73,7 +74,8 @@ struct Samples: Decodable {
     /// The samples up to now, so that the same index means the same time in every series.
     var counters: KeptCounters {
         let cutoff = cutoff
-        let figures = counterSeries.mapValues { samples in samples.drop { $0.timestamp > cutoff }.map { Int($0.sample) } }
+        let figures = counterSeries.mapValues { samples in samples.drop { $0.timestamp > cutoff }.map { Int($0.sample) }
+        }
         return KeptCounters(figures: figures).withoutPadding
     }
 

@@ -131,7 +131,8 @@ extension PanelContext {
     package var listLayout: ListLayout {
         let keepsHeight = typedFilter != nil && !list.rows.isEmpty
         let loadedCount = keepsHeight ? list.listing?.scope(self)?.loaded : nil
-        return ListLayout(panelSize, count: loadedCount ?? list.rows.count, headerRows: list.type?.headerRows(self) ?? 0)
+        return ListLayout(
+            panelSize, count: loadedCount ?? list.rows.count, headerRows: list.type?.headerRows(self) ?? 0)
     }
 
     /// The current time, in seconds since 1970.

@@ -70,7 +70,8 @@ package struct Diagnosis: Sendable {
     /// Applies every rule to the readings so far, and updates ``log``, ``requests`` and ``listsInDoubt``.
     package mutating func evaluate(at now: Seconds) {
         let facts = Facts(
-            observations, open: log.open, symptoms: symptoms, balanceMemory: balanceMemory, findsCauses: findsCauses, patience: patience,
+            observations, open: log.open, symptoms: symptoms, balanceMemory: balanceMemory, findsCauses: findsCauses,
+            patience: patience,
             waitLimits: waitLimits, now: now,
             wallClock: wallClock)
         let detections = Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }

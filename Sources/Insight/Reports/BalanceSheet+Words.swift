@@ -21,12 +21,15 @@ extension BalanceSheet.Totals {
 
 extension BalanceSheet {
     /// Such as "2 queues not counted"; nil if all were.
-    package var uncountedText: String? { uncountedQueues > 0 ? "\(uncountedQueues.counting("queue")) not counted" : nil }
+    package var uncountedText: String? {
+        uncountedQueues > 0 ? "\(uncountedQueues.counting("queue")) not counted" : nil
+    }
 
     /// The whole sum, such as "last 10m: published 40, finished 38, waiting +2, lost 0"; nil if there was nothing to count.
     var line: String? {
         guard let totals else { return uncountedText.map { "losses in " + $0 } }
-        return "last \(totals.period): " + (totals.figures.map(\.text) + [uncountedText].compactMap { $0 }).joined(separator: ", ")
+        return "last \(totals.period): "
+            + (totals.figures.map(\.text) + [uncountedText].compactMap { $0 }).joined(separator: ", ")
     }
 
     /// The `balance` of `warren check --format json`. The figures are null if no queue could be counted.
@@ -40,7 +43,8 @@ extension BalanceSheet {
         }
         return .object([
             "seconds": figure(\.seconds), "published": figure(\.published), "finished": figure(\.finished),
-            "waiting": figure(\.waiting), "removed": figure(\.removed), "lost": figure(\.lost), "losses": .array(losses),
+            "waiting": figure(\.waiting), "removed": figure(\.removed), "lost": figure(\.lost),
+            "losses": .array(losses),
             "queues_not_counted": .integer(uncountedQueues),
         ])
     }

@@ -179,7 +179,7 @@ package struct Check {
             case .unknown: ["health unknown"]
             }
         if !verdict.muted.isEmpty { parts.append("\(verdict.muted.count.grouped) muted") }
-        let clauses = [
+        let clauses: [String?] = [
             parts.joined(separator: ", "), "observed for \(Figures.wholeAge(monitor.time))", verdict.balance?.line,
         ]
         return "\(monitor.endpoint): " + clauses.compactMap { $0 }.joined(separator: "; ")

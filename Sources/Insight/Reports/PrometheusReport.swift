@@ -61,7 +61,9 @@ package struct PrometheusReport {
         let losses = balance.rows.uniqued(on: \.place).map { row -> Series in
             ([("object", row.place.type.rawValue), ("vhost", row.place.vhost), ("name", row.place.name)], row.count)
         }
-        add("warren_balance_lost_messages", "The recently lost messages of each queue or exchange that has any.", losses)
+        add(
+            "warren_balance_lost_messages", "The recently lost messages of each queue or exchange that has any.", losses
+        )
         add(
             "warren_balance_uncounted_queues", "The number of queues that the balance leaves out.",
             [([], balance.uncountedQueues)])

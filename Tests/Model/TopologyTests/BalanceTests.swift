@@ -14,7 +14,7 @@ private struct Simulation {
         let rate = [1, 2, 5, 40, 1_000].randomElement(using: &dice) ?? 1
         let publishPeriod = [1, 1, 5, 10, 20, Int.random(in: 2...100, using: &dice)].randomElement(using: &dice) ?? 1
         let ackPeriod = [1, 1, 1, 10, 20, Int.random(in: 2...30, using: &dice)].randomElement(using: &dice) ?? 1
-        let speed = [0.5, 0.9, 1.5, 10].randomElement(using: &dice) ?? 1
+        let speed: Double = [0.5, 0.9, 1.5, 10].randomElement(using: &dice) ?? 1
         let start = Int.random(in: 0..<200, using: &dice)
         var published = 0
         var taken = 0

@@ -29,12 +29,16 @@ struct QueueBalances: Sendable {
     {
         var balances = QueueBalances(isMeasured: true)
         let policies = PolicyIndex(snapshot.policies, on: snapshot.broker)
-        let rulesOfQueues = snapshot.queues.map { ($0.id, QueueRules(policies.applied(to: $0), on: snapshot.broker.traits)) }
+        let rulesOfQueues = snapshot.queues.map {
+            ($0.id, QueueRules(policies.applied(to: $0), on: snapshot.broker.traits))
+        }
         let rules = Dictionary(rulesOfQueues) { first, _ in first }
         let samples = snapshot.broker.has(.keptCounters) ? endpoint as? any Surveying : nil
         let isAffordable = snapshot.queues.count <= maxCountedQueues
         if samples != nil, !isAffordable { balances.uncountedQueues = snapshot.queues.count }
-        guard (samples != nil && isAffordable) || rules.values.contains(where: \.refusesAtLimit) else { return balances }
+        guard (samples != nil && isAffordable) || rules.values.contains(where: \.refusesAtLimit) else {
+            return balances
+        }
 
         // The list without statistics has the newer depths, and the one with statistics has the bytes and the counters.
         let measured = try await endpoint.everyQueue(vhost: vhost, withStatistics: true)
@@ -98,7 +102,8 @@ struct QueueBalances: Sendable {
         // Queues of the same names in other vhosts can crowd one out of its batch.
         for id in ids where pasts[id] == nil {
             do throws(EndpointError) {
-                pasts[id] = try await samples.queueWithSamples(id, span: KeptCounters.span, step: KeptCounters.step).samples
+                pasts[id] = try await samples.queueWithSamples(id, span: KeptCounters.span, step: KeptCounters.step)
+                    .samples
             } catch .notFound {
                 continue
             }

@@ -62,7 +62,8 @@ package struct AuditReport: Sendable {
         var grades = findingsByQueue.mapValues(Grade.init)
         // It is not known which queue an unroutable message was meant for, so none that may have missed it gets an A.
         let unroutable = findings.filter { $0.rule == .unroutableDropped || $0.rule == .unroutableReturned }
-        for queue in auditor.queuesBehindUnroutable(in: Set(unroutable.map(\.subject.id.vhost))) where grades[queue] == .a {
+        for queue in auditor.queuesBehindUnroutable(in: Set(unroutable.map(\.subject.id.vhost)))
+        where grades[queue] == .a {
             grades[queue] = .b
         }
         return grades

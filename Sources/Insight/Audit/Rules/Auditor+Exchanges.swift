@@ -59,7 +59,9 @@ extension Auditor {
     /// The queues that the unroutable messages of these vhosts may have been meant for: those behind each exchange that
     /// has routed fewer messages than it received, or else all that clients publish to.
     func queuesBehindUnroutable(in vhosts: Set<String>) -> [QueueID] {
-        let active = routing.exchanges.values.filter { vhosts.contains($0.info.vhost) && $0.info.publishIn?.value ?? 0 > 0 }
+        let active = routing.exchanges.values.filter {
+            vhosts.contains($0.info.vhost) && $0.info.publishIn?.value ?? 0 > 0
+        }
         return Dictionary(grouping: active, by: \.info.vhost).flatMap { vhost, exchanges -> [QueueID] in
             let leaking = exchanges.filter { $0.info.publishIn?.value ?? 0 > $0.info.publishOut?.value ?? 0 }
             return (leaking.isEmpty ? exchanges : leaking).flatMap { exchange -> [QueueID] in

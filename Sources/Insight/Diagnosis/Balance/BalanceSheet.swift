@@ -85,7 +85,8 @@ extension BalanceSheet {
         for entry in balances.entries {
             let balance = entry.balance
             let totals = Totals(
-                published: balance.entered - entry.passedOn, finished: balance.left, removed: entry.removed, lost: entry.lost,
+                published: balance.entered - entry.passedOn, finished: balance.left, removed: entry.removed,
+                lost: entry.lost,
                 seconds: Int(balance.period))
             add(totals, in: entry.queues[0].vhost)
         }
@@ -94,7 +95,7 @@ extension BalanceSheet {
             // The balance of a repaired queue no longer has these messages.
             if loss.isRepaired { add(Totals(published: loss.count, lost: loss.count), in: loss.queue.vhost) }
         }
-        for case (let place, let loss as any LossBeforeQueues) in problems.map({ ($0.subject, $0.cause) }) {
+        for case (let place, let loss as any LossOutsideBalances) in problems.map({ ($0.subject, $0.cause) }) {
             rows.append(Row(place: place, count: loss.lostCount, how: loss.how))
             add(Totals(published: loss.lostCount, lost: loss.lostCount), in: place.vhostName)
         }
@@ -108,8 +109,8 @@ extension BalanceSheet {
     }
 }
 
-/// A problem whose messages are lost before they reach a queue, so that they are in no queue's balance.
-protocol LossBeforeQueues {
+/// A problem whose lost messages are in no queue's balance, such as those that reach no queue.
+protocol LossOutsideBalances {
     /// How many were lost in the last ten minutes, as far as Warren has seen them.
     var lostCount: Int { get }
     /// Such as "matched no binding".

@@ -154,7 +154,9 @@ extension QueueFacts {
     }
 
     /// The time from which the queue's figures can be compared with each other.
-    var countedSince: Seconds { max(history.end - countedFor, facts.now - facts.stableFor + facts.lag, configuredSince) }
+    var countedSince: Seconds {
+        max(history.end - countedFor, facts.now - facts.stableFor + facts.lag, configuredSince)
+    }
 
     /// When its settings or the targets of its dead letters were last seen to change.
     var configuredSince: Seconds { max(record.rulesChangedAt ?? -.infinity, routedSince) }

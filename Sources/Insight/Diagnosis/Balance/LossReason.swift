@@ -4,7 +4,8 @@ import WarrenTopology
 /// Finds where and why a group loses the messages that its balance misses.
 enum LossReason {
     /// The queue that loses the most, and the reason if there is proof of one. `members` must not be empty.
-    static func find(among members: [QueueFacts], in group: QueueGroup) -> (queue: QueueFacts, reason: QueueLoss.Reason) {
+    static func find(among members: [QueueFacts], in group: QueueGroup) -> (queue: QueueFacts, reason: QueueLoss.Reason)
+    {
         let busiestFirst = members.sorted { $0.departures?.missing ?? 0 > $1.departures?.missing ?? 0 }
         for queue in busiestFirst {
             if let reason = queue.provenLoss(getsDeadLetters: group.targets.contains(queue.id)) {
@@ -75,9 +76,10 @@ extension QueueFacts {
 
     /// The only way in which the queue can drop undelivered messages and of which the nodes have counted any.
     private var reasonByElimination: QueueLoss.Reason? {
-        guard let drops = facts.nodeDrops, rules.deadLetterExchange == nil, !rules.refusesWhenFull else { return nil }
-        let mayExpire = drops.expired > 0
-        guard let limit = lengthLimit, drops.overflowed > 0 else { return mayExpire ? .expired : nil }
+        guard let drops = facts.observed.nodeCounts?.totalDrops, rules.deadLetterExchange == nil, !rules.refusesWhenFull
+        else { return nil }
+        let mayExpire = drops[.expired, default: 0] > 0
+        guard let limit = lengthLimit, drops[.overflowed, default: 0] > 0 else { return mayExpire ? .expired : nil }
         return mayExpire ? nil : .overflowed(limit)
     }
 
@@ -87,9 +89,4 @@ extension QueueFacts {
         let redeliveries = history.map(\.redelivered).change(over: Balance.span)
         return Double(redeliveries) >= Double(rejected) * Double(limit) / 2 ? limit : nil
     }
-}
-
-extension Facts {
-    var nodeDrops: (expired: Int, overflowed: Int)? { nil }
-    var haveNodesDroppedNothing: Bool { false }
 }

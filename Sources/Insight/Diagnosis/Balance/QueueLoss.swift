@@ -38,7 +38,7 @@ struct QueueLoss: Sendable {
 
     /// If the queue has no dead-letter exchange, rejecting less than this share of the messages counts as discarding
     /// them on purpose.
-    private static let deliberateShare = 0.01
+    static let deliberateShare = 0.01
 
     let queue: QueueID
     let reason: Reason
@@ -112,7 +112,8 @@ struct QueueLoss: Sendable {
     }
 
     /// A detection for this loss. It has `severity` while the loss continues, and is a note afterwards.
-    func detection(_ rule: some ProblemRule, _ severity: Problem.Severity, with others: [BrokerObject] = []) -> Detection
+    func detection(_ rule: some ProblemRule, _ severity: Problem.Severity, with others: [BrokerObject] = [])
+        -> Detection
     {
         var counts = Timeline<Int>()
         counts.append(0, at: course.start)
@@ -168,15 +169,29 @@ extension Facts {
         loss.continues(minPause: loss.duration < patience ? periods.trend : periods.recent)
     }
 
+    /// Whether the nodes' own counters, as read after a time, rule out that any queue has dropped a message.
+    fileprivate func haveNodesDroppedNothing(since time: Seconds) -> Bool {
+        guard let counts = observed.nodeCounts, counts.withoutExchange.end > time + comparableTime else { return false }
+        return counts.totalDrops.values.allSatisfy { $0 == 0 }
+    }
+
     /// The average rate of a count of lost messages that has risen again and again, and the seconds since it began to;
     /// nil if it has risen only once, or is over.
     func rateOfBursts(in counter: Timeline<Int>) -> (rate: Double, window: Seconds)? {
-        let rows = counter.rows.drop { $0.until < counter.end - Balance.span }
-        let readings = rows.flatMap { [(time: $0.time, count: $0.value), (time: $0.until, count: $0.value)] }
-        guard let loss = Loss(times: readings.map(\.time), differences: readings.map(\.count)),
+        guard let loss = counter.recentLoss,
             loss.count > 2 * Balance.tolerance, loss.duration >= patience, continues(loss)
         else { return nil }
         return (loss.perSecond, min(Balance.span, loss.end - loss.start))
+    }
+}
+
+extension Timeline<Int> {
+    /// How an exact count of lost messages has risen in the last ten minutes; nil if it has not.
+    var recentLoss: Loss? {
+        let readings = rows.drop { $0.until < end - Balance.span }.flatMap { row in
+            [(time: row.time, count: row.value), (time: row.until, count: row.value)]
+        }
+        return Loss(times: readings.map(\.time), differences: readings.map(\.count))
     }
 }
 
@@ -189,7 +204,8 @@ extension QueueFacts {
     /// Whether an unexplained difference is a loss, and not the work of a client that the broker does not count. Such a
     /// client may have left before Warren saw it.
     fileprivate func isLossCredible(_ loss: Loss) -> Bool {
-        if facts.haveNodesDroppedNothing, rules.deadLetterExchange == nil, !rules.refusesWhenFull { return false }
+        let haveNodesDroppedNothing = facts.haveNodesDroppedNothing(since: loss.start)
+        if haveNodesDroppedNothing, rules.deadLetterExchange == nil, !rules.refusesWhenFull { return false }
         let period = history.end - loss.start
         let hasCountedConsumers = delivered.change(over: period) > 0
         // A client that connects briefly takes all that is ready.

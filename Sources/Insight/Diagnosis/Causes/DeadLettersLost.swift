@@ -56,7 +56,8 @@ struct DeadLettersLost: ProblemRule {
             return [Remedy("Give \(framework) a queue for failed messages (a failure transport)."), checkLog]
         case .notDeadLettered:
             let bind = Remedy("Bind a queue to the dead-letter exchange for every key, or set dead-letter-routing-key.")
-            let breakCycle = Remedy("Keep messages from expiring or overflowing in a queue whose dead letters return to it.")
+            let breakCycle = Remedy(
+                "Keep messages from expiring or overflowing in a queue whose dead letters return to it.")
             return [keepKeys ? bind : nil, canReturn ? breakCycle : nil, checkLog].compactMap { $0 }
         default: return [loss.fate.remedy, checkLog].compactMap { $0 }
         }

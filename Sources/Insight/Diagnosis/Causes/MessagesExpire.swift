@@ -63,7 +63,8 @@ struct MessagesExpire: ProblemRule {
 
     var evidence: [String] {
         let ending = perSecond == nil ? "." : "; the rest are no longer in the queue."
-        let rates = "On average, \(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(ending)"
+        let rates =
+            "On average, \(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(ending)"
         let setting = ttlSeconds.map { "Its message TTL is \($0.asAge)." } ?? "Its messages have their own expiration."
         return (loss?.evidence ?? [rates]) + [setting]
     }

@@ -25,7 +25,8 @@ final class Facts {
     private var cachedQueues: [QueueID: QueueFacts] = [:]
 
     init(
-        _ observed: Observations, open: [Problem], symptoms: SymptomMemory, balanceMemory: BalanceMemory, findsCauses: Bool, patience: Seconds,
+        _ observed: Observations, open: [Problem], symptoms: SymptomMemory, balanceMemory: BalanceMemory,
+        findsCauses: Bool, patience: Seconds,
         waitLimits: WaitLimits, now: Seconds, wallClock: Seconds
     ) {
         self.observed = observed

@@ -238,8 +238,11 @@ extension Problem {
 
         /// Whether it is about lost messages. A loss depends on routes and policies, so it cannot predate their change.
         package var losesMessages: Bool {
-            [.deadLettersLost, .messagesExpire, .messagesDisappear, .queueFull, .unroutable, .shovelWithoutTarget]
-                .contains(self)
+            [
+                .deadLettersLost, .messagesExpire, .messagesDisappear, .queueFull, .unroutable, .shovelWithoutTarget,
+                .missingExchange,
+            ]
+            .contains(self)
         }
 
         /// Whether this is a reported state of the broker or a node, rather than something inferred from figures. Such

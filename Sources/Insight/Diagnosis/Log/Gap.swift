@@ -177,9 +177,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .observedBriefly(_, let ids?): (ids.count == 1 ? "queue " : "queues ") + ids.map(\.name).listed
         case .suspectsUnread(let queues), .observedBriefly(let queues, nil): queues.countText
         case .undecided(let objects): objects.map { "\($0.type.rawValue) \($0.title)" }.listed
-        case .deliveriesNotCounted(let queues), .countersUnsettled(let queues): "losses in \(queues.countText)"
         case .publishesUnaccounted: "whether all publishes reach an exchange"
-        case .deliveriesNotCounted(let queues), .countersUnsettled(let queues), .notCounted(let queues, _): "losses in \(queues.countText)"
+        case .deliveriesNotCounted(let queues), .countersUnsettled(let queues), .notCounted(let queues, _):
+            "losses in \(queues.countText)"
         case .directReplies: "unroutable messages of the default exchange"
         case .shovelTargetsUnknown(let ids):
             (ids.count == 1 ? "the target of shovel " : "the targets of shovels ") + ids.map(\.name).listed

@@ -48,6 +48,6 @@ extension DetailRequest {
     /// Whether publishes have lately reached no exchange, or a problem says that queues lose messages.
     private static func suspectsLoss(_ facts: Facts) -> Bool {
         let withoutExchange = facts.observed.nodeCounts?.withoutExchange.change(over: facts.periods.recent) ?? 0
-        return withoutExchange > 0 || facts.recentAlarms.contains { $0.kind.followsFromTopology }
+        return withoutExchange > 0 || facts.recentAlarms.contains { $0.kind.losesMessages }
     }
 }

@@ -53,7 +53,9 @@ package struct Loss: Sendable {
 
     /// The average number of messages per second, for as long as it grew.
     package var perSecond: Double {
-        guard let first = rises.first, duration > 0 else { return Double(count) / max(1, (rises.first?.time ?? end) - start) }
+        guard let first = rises.first, duration > 0 else {
+            return Double(count) / max(1, (rises.first?.time ?? end) - start)
+        }
         return Double((rises.last?.count ?? 0) - first.count) / duration
     }
 

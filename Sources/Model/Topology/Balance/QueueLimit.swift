@@ -36,7 +36,8 @@ extension QueueRules {
         limit(at: (Self.softLimitShare, Self.softLimitShare), length: length, bytesEach: bytesEach)
     }
 
-    private func limit(at share: (ofMessages: Double, ofBytes: Double), length: Int, bytesEach: Double?) -> QueueLimit? {
+    private func limit(at share: (ofMessages: Double, ofBytes: Double), length: Int, bytesEach: Double?) -> QueueLimit?
+    {
         if let maxLength, Double(length) >= (share.ofMessages * Double(maxLength)).rounded(.down) {
             return .messages(maxLength)
         }

@@ -36,7 +36,9 @@ struct BalanceView {
 
     func draw(_ canvas: inout Canvas) {
         let hidden = sheet.rows.count - losses.count
-        let notes = [hidden > 0 ? "\(hidden.grouped) smaller losses not shown" : nil, sheet.uncountedText].compactMap { $0 }
+        let notes = [hidden > 0 ? "\(hidden.grouped) smaller losses not shown" : nil, sheet.uncountedText].compactMap {
+            $0
+        }
         let box = TitledBox(
             sheet.totals.map { "Messages of the last \($0.period)" } ?? "Messages",
             note: notes.isEmpty ? nil : notes.joined(separator: ", "))
@@ -50,7 +52,9 @@ struct BalanceView {
     private func drawLosses(_ canvas: inout Canvas) {
         guard !losses.isEmpty else { return }
         let showsVhosts = state.pageRequest.vhost == nil && Set(losses.map(\.place.vhost)).count > 1
-        let table = losses.map { (count: $0.count.grouped, place: name(of: $0.place, withVhost: showsVhosts), how: $0.how) }
+        let table = losses.map {
+            (count: $0.count.grouped, place: name(of: $0.place, withVhost: showsVhosts), how: $0.how)
+        }
         let header = (count: "LOST", place: "WHERE", how: "HOW")
         let countWidth = ([header] + table).widest(\.count)
         let placeWidth = min(([header] + table).widest(\.place), canvas.size.columns / 2)
@@ -84,7 +88,9 @@ extension PanelContext {
     /// The colour of a loss: that of its worst problem, so that one which is muted or over raises no alarm.
     private var lossRole: ThemeRole {
         let places = Set(verdict.balance?.rows.map(\.place) ?? [])
-        let problems = verdict.alarms.flatMap(\.problems).filter { places.contains($0.subject) && $0.kind.losesMessages }
+        let problems = verdict.alarms.flatMap(\.problems).filter {
+            places.contains($0.subject) && $0.kind.losesMessages
+        }
         return problems.map(\.severity).max()?.role ?? .text
     }
 }

@@ -13,10 +13,11 @@ struct MessagesDisappear: ProblemRule {
     let suspects: [String]
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.balances.losses.filter { isLeftToThisRule($0, facts) }.map { loss in
+        let ofQueues = facts.balances.losses.filter { isLeftToThisRule($0, facts) }.map { loss in
             let suspects = loss.members.compactMap(facts.queue).flatMap(\.droppingSettings)
             return loss.detection(Self(loss: loss, suspects: suspects), loss.isDeliberate ? .info : .warning)
         }
+        return ofQueues + [UnplacedDrops.detection(facts)].compactMap { $0 }
     }
 
     private static func isLeftToThisRule(_ loss: QueueLoss, _ facts: Facts) -> Bool {
@@ -41,7 +42,8 @@ struct MessagesDisappear: ProblemRule {
     }
 
     var remedies: [Remedy] {
-        let checkClients = Remedy("Check whether its publishers set an expiration, and which other clients use the queue.")
+        let checkClients = Remedy(
+            "Check whether its publishers set an expiration, and which other clients use the queue.")
         return [loss.fate.remedy, checkClients].compactMap { $0 }
     }
 }

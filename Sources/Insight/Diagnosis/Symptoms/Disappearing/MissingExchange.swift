@@ -5,7 +5,7 @@ import WarrenManagementModel
 ///
 /// No exchange, queue or vhost counts these messages, and the publisher's channel is closed before it is listed. Only
 /// the nodes' own counters show them, so the problem belongs to the whole broker.
-struct MissingExchange: ProblemRule {
+struct MissingExchange: ProblemRule, LossOutsideBalances {
     static let kind = Problem.Kind.missingExchange
     static let layer = Layer.symptom(.disappearing)
     static let needs = [Source.overview]
@@ -18,11 +18,12 @@ struct MissingExchange: ProblemRule {
     let perSecond: Double
     /// The time over which `perSecond` is averaged.
     let period: Seconds
+    let lostCount: Int
 
     static func find(in facts: Facts) -> [Detection] {
         guard let (counter, rate, window) = steadyRise(facts), !hasTransactions(facts) else { return [] }
         let lasted = counter.risingFor(atRate: rate, minGap: facts.periods.recent)
-        let cause = Self(perSecond: rate, period: window)
+        let cause = Self(perSecond: rate, period: window, lostCount: counter.change(over: Seconds(KeptCounters.span)))
         return [cause.detection(.warning, .broker, lasted: lasted, chart: (.refusals, counter))]
     }
 
@@ -63,6 +64,7 @@ struct MissingExchange: ProblemRule {
         return facts.hasCounters && closed > closuresPerUse * uses + toleratedMessages
     }
 
+    var how: String { "reached no exchange" }
     var size: Double { perSecond }
     var summary: String { "publishes reach no exchange and are refused, \(perSecond.perSecond) (\(period.asAverage))" }
 

@@ -6,7 +6,7 @@ import WarrenTopology
 ///
 /// The broker counts them per virtual host and per channel, but not per exchange. An exchange is blamed if it routes
 /// fewer messages than it receives. Routing to several queues can hide that.
-struct Unroutable: ProblemRule, LossBeforeQueues {
+struct Unroutable: ProblemRule, LossOutsideBalances {
     static let kind = Problem.Kind.unroutable
     static let layer = Layer.symptom(.disappearing)
     static let needs: [Source] = [.vhosts, .channels]

@@ -123,17 +123,18 @@ struct QueueFull: ProblemRule {
         guard !keepsLatest else { return ["Its length limit is 1, so each new message replaces the one before."] }
         let excess = perSecond.map { "Arrivals exceed deliveries by \($0.perSecond), yet the queue does not grow." }
         let sum = loss?.evidence ?? [excess].compactMap { $0 }
-        return sum + [
-            outPerSecond.map {
-                $0 > 0
-                    ? "Its consumers take \($0.perSecond) on average, which is too slow."
-                    : "Nothing is being delivered."
-            },
-            refuses
-                ? "Only publishers that use confirms and check for nacks learn of a refusal. "
-                    + "Other queues keep their copies, so a retry creates duplicates there."
-                : "The \(head.adjective) messages \(fate.isLost ? "are lost" : "are not lost"): \(fate.clause).",
-        ].compactMap { $0 } + publishers.evidence
+        return sum
+            + [
+                outPerSecond.map {
+                    $0 > 0
+                        ? "Its consumers take \($0.perSecond) on average, which is too slow."
+                        : "Nothing is being delivered."
+                },
+                refuses
+                    ? "Only publishers that use confirms and check for nacks learn of a refusal. "
+                        + "Other queues keep their copies, so a retry creates duplicates there."
+                    : "The \(head.adjective) messages \(fate.isLost ? "are lost" : "are not lost"): \(fate.clause).",
+            ].compactMap { $0 } + publishers.evidence
     }
 
     var remedies: [Remedy] {

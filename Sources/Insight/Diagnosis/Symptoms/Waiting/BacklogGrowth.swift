@@ -35,7 +35,8 @@ struct BacklogGrowth: Sendable {
         }
         self.period = period
         // If more messages expire than the backlog gains, the problem is the loss of messages and not the backlog.
-        if queue.reachedLimit == nil, let expiring = queue.ongoingUnread?.perSecond, expiring > ready.rate(over: period) {
+        if queue.reachedLimit == nil, let expiring = queue.ongoingUnread?.perSecond, expiring > ready.rate(over: period)
+        {
             return nil
         }
 

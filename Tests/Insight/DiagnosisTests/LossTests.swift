@@ -1,0 +1,134 @@
+import Testing
+import WarrenManagementModel
+
+@testable import WarrenDiagnosis
+
+struct LossTests {
+    private static let toDeadLetters: Fields = ["x-dead-letter-exchange": "dead", "x-dead-letter-routing-key": "key"]
+
+    /// A queue whose consumer rejects one message a second, and a dead-letter queue that holds `kept` of them.
+    private func rejecting(
+        _ scene: inout Scene, _ source: Fields = toDeadLetters, into target: Fields = [:], kept: Int
+    ) {
+        scene.consumed("orders", source, acked: 3 * scene.time, rejected: scene.time)
+        scene.queue("orders.dlq", target, ready: kept, unread: -kept)
+        scene.exchange("dead", to: ["orders.dlq"])
+    }
+
+    @Test("a whole broker's messages add up, and dead letters count as waiting")
+    func sheet() throws {
+        let watch = try Watch(minutes: 3) { rejecting(&$0, kept: $0.time) }
+        let totals = try #require(watch.verdict.balance?.totals)
+        #expect([totals.published, totals.finished, totals.waiting, totals.lost] == [520, 390, 130, 0])
+        #expect(watch.verdict.balance?.rows == [] && watch.verdict.balance?.uncountedQueues == 0)
+    }
+
+    @Test("dead letters of which only some keys are routed are lost")
+    func someKeys() throws {
+        let watch = try Watch(minutes: 4) {
+            rejecting(&$0, ["x-dead-letter-exchange": "dead"], kept: $0.time / 4)
+            $0.exchange("shop", to: ["orders"])
+        }
+        #expect(watch.alarms.contains("critical dead-letters-lost orders"))
+        #expect(watch.verdict.balance?.rows.map(\.how) == ["dead-lettered, but did not arrive in orders.dlq"])
+    }
+
+    @Test(
+        "a dead-letter queue that drops its messages is named with the reason",
+        arguments: [
+            (["x-message-ttl": 20_000] as Fields, "critical messages-expire orders.dlq"),
+            (["x-max-length": 20], "critical queue-full orders.dlq"),
+        ])
+    func droppingTarget(settings: Fields, alarm: String) throws {
+        let watch = try Watch(minutes: 4) { rejecting(&$0, into: settings, kept: min($0.time, 20)) }
+        #expect(watch.alarms == [alarm])
+    }
+
+    @Test("a loss in bursts stays one alarm between them, and becomes a note after they end")
+    func bursts() throws {
+        func build(_ scene: inout Scene) {
+            let count = min(scene.time, 360) / 90
+            scene.consumed("orders", acked: 100 * count, rejected: 20 * count)
+        }
+        var watch = try Watch(minutes: 8, build)
+        #expect(watch.raised == ["critical dead-letters-lost orders"] && watch.alarms == watch.raised)
+        try watch.pass(180, build)
+        #expect(
+            watch.alarms.isEmpty && watch.verdict.notes.first?.problem.summary.hasPrefix("lost 60 messages") == true)
+    }
+
+    @Test("a loss becomes a note as soon as its queue gets a dead-letter queue, and stays in the balance")
+    func repair() throws {
+        var watch = try Watch(minutes: 4) { $0.consumed("orders", acked: 3 * $0.time, rejected: $0.time) }
+        #expect(watch.alarms == ["critical dead-letters-lost orders"])
+        try watch.pass(10) { rejecting(&$0, kept: $0.time - 240) }
+        #expect(watch.alarms.isEmpty && watch.verdict.notes.map(\.problem.kind).contains(.deadLettersLost))
+        try watch.pass(120) { rejecting(&$0, kept: $0.time - 240) }
+        #expect(watch.raised.count { $0.contains("dead-letters-lost") } == 1)
+        #expect(watch.verdict.balance?.totals?.lost == 190)
+    }
+
+    @Test("a slow consumer does not hide the messages that expire on their own")
+    func ownExpiration() throws {
+        let watch = try Watch(minutes: 6) {
+            $0.consumed("codes", ready: 80 + 3 * $0.time, unacked: 1, acked: $0.time, unread: $0.time)
+        }
+        #expect(watch.verdict.alarms.flatMap(\.problems).map(\.kind) == [.slowConsumers, .messagesDisappear])
+    }
+
+    @Test("a queue that keeps the latest value loses nothing when a reader puts an old one back")
+    func latestValue() throws {
+        let watch = try Watch(minutes: 5) {
+            $0.queue("price", ["x-max-length": 1], ready: 1, rejected: $0.time, unread: $0.time)
+        }
+        #expect(watch.raised.isEmpty && watch.verdict.balance?.totals?.lost == 0)
+    }
+
+    @Test("dead letters that are copied, and the messages of an AMQP 1.0 consumer, are not counted")
+    func notCounted() throws {
+        let watch = try Watch(minutes: 5) {
+            $0.consumed("orders", Self.toDeadLetters, acked: 100 * $0.time, rejected: $0.time)
+            for name in ["first.dlq", "second.dlq"] { $0.queue(name, ready: $0.time, unread: -$0.time) }
+            $0.exchange("dead", to: ["first.dlq", "second.dlq"])
+            $0.queue("events", unread: 5 * $0.time)
+            try $0.link("reader", of: "events", credit: 10, delivered: 5 * $0.time)
+        }
+        #expect(watch.verdict.health == .healthy && watch.verdict.balance?.uncountedQueues == 2)
+        #expect(watch.verdict.balance?.totals == nil)
+        #expect(watch.verdict.notChecked == [.deliveriesNotCounted(["/": 1]), .notCounted(["/": 1], .deadLetterRoute)])
+    }
+
+    @Test("drops that only the nodes have counted are a problem, unless a queue is meant to drop", arguments: [false, true])
+    func unplaced(hasLatestValue: Bool) throws {
+        let watch = try Watch(minutes: 4) {
+            var counters = NodeCounters()
+            counters.drops = [.overflowed: $0.time]
+            $0.readings = [.nodeCounters([counters])]
+            if hasLatestValue { $0.queue("price", ["x-max-length": 1], ready: 1) }
+        }
+        #expect(watch.alarms == (hasLatestValue ? [] : ["warning messages-disappear broker"]))
+    }
+
+    @Test("the nodes' counters prove that messages have expired on their own")
+    func provenExpiry() throws {
+        let watch = try Watch(minutes: 3) {
+            var counters = NodeCounters()
+            counters.drops = [.expired: $0.time]
+            $0.readings = [.nodeCounters([counters])]
+            $0.consumed("codes", ready: 20, unacked: 1, acked: $0.time, unread: $0.time)
+        }
+        #expect(watch.alarms == ["critical messages-expire codes"])
+    }
+
+    @Test("unroutable messages that come in bursts stay visible between them")
+    func unroutableBursts() throws {
+        let watch = try Watch(minutes: 8) {
+            let count = $0.time / 100
+            $0.consumed("orders", acked: 90 * count)
+            $0.exchange("shop", to: ["orders"], in: 100 * count, out: 90 * count)
+            $0.vhostCounts = ["drop_unroutable": 10 * count]
+        }
+        #expect(watch.raised == ["critical unroutable shop"] && watch.alarms == watch.raised)
+        #expect(watch.verdict.balance?.rows.map(\.count) == [40])
+    }
+}
