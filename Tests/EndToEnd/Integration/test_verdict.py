@@ -1,5 +1,6 @@
 """The verdict on real RabbitMQs that are set up unusually, or seen with few rights. VerdictTests has the same on recorded answers."""
 import concurrent.futures
+import contextlib
 import json
 import threading
 import time
@@ -130,3 +131,39 @@ def test_a_tenants_first_check_finds_unroutable_messages_from_the_brokers_sample
         result = pool.submit(check, place)
         publish_until(result.done)
     assert result.result() == (1, "problems", ["unroutable"])
+
+
+def keep_publishing(place, stop, exchange, key):
+    """Publishes twice a second, each time over a new connection."""
+    while not stop.wait(0.5):
+        with pika.BlockingConnection(pika.URLParameters(place.uri)) as connection:
+            channel = connection.channel()
+            channel.confirm_delivery()
+            with contextlib.suppress(pika.exceptions.ChannelClosedByBroker):
+                channel.basic_publish(exchange, key, b"order")
+
+
+def problems_while_publishing(place, exchange, key):
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        publisher = pool.submit(keep_publishing, place, stop, exchange, key)
+        try:
+            report = json.loads(place.warren("check", "--format", "json").stdout)
+        finally:
+            stop.set()
+        publisher.result()
+    return {each["kind"]: each["severity"] for each in report["problems"]}
+
+
+@pytest.mark.parametrize("release", ["3.10", "4.3"], indirect=True)
+def test_a_publisher_whose_exchange_is_gone_is_a_problem_of_the_broker(new_rabbitmq, new_place, release):
+    place = new_place(new_rabbitmq(release, "--plugins", "rabbitmq_prometheus").start())
+    assert "missing-exchange" not in problems_while_publishing(place, "amq.direct", "unbound")
+    assert problems_while_publishing(place, "gone", "orders").get("missing-exchange") == "warning"
+
+
+def test_warrens_own_broker_shows_what_short_connections_lose(new_warren, new_place):
+    place = new_place(new_warren("--metrics-port", "0").start())
+    problems = problems_while_publishing(place, "", "typo")
+    assert problems.get("unroutable") == "critical" and "missing-exchange" not in problems
+    assert problems_while_publishing(place, "gone", "orders").get("missing-exchange") == "warning"

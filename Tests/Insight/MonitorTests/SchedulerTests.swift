@@ -185,6 +185,17 @@ import WarrenManagementModel
         #expect(verdict.alarms.count == 30)
     }
 
+    @Test("a request for the nodes' counters that hangs takes no place from the other requests")
+    func hangingCounters() {
+        func sentBeside(_ query: Query) -> Int {
+            var scheduler = Scheduler()
+            let others = (0..<20).map { Query.object(.channel("\($0)")) }
+            scheduler.setNeeds(([query] + others).map { Need(query: $0, priority: .background, pace: nil) }, at: .zero)
+            return scheduler.dispatch(at: .zero) { _ in true }.count - 1
+        }
+        #expect(sentBeside(.object(.nodeCounters)) == sentBeside(.object(.nodePast("mq-1"))) + 1)
+    }
+
     @Test(
         "the histories of a distant broker come in one request, or one by one if that fails", arguments: [false, true])
     mutating func histories(fails: Bool) {
@@ -194,7 +205,9 @@ import WarrenManagementModel
         }
         let asked = rig.run(until: 10)
         #expect(asked.count { if case .histories = $0 { true } else { false } } == 1)
-        #expect(asked.count { if case .object = $0 { true } else { false } } == (fails ? 30 : 0))
+        #expect(
+            asked.count { if case .object(let request) = $0 { request != .nodeCounters } else { false } }
+                == (fails ? 30 : 0))
         #expect(verdict.alarms.count == 30)
     }
 }

@@ -18,9 +18,9 @@ extension DetailRequest {
     /// The request for the nodes' counters. It is never urgent, so no verdict waits for it.
     static func nodeCountersQuestions(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
-        guard observed.traits.has(.nodeCounters), !observed.nodes.isEmpty, let overview = observed.overview else {
-            return []
-        }
+        guard observed.traits.has(.nodeCounters), !observed.nodes.isEmpty else { return [] }
+        // The cost is unknown until the overview has shown how large the broker is.
+        guard let overview = observed.overview, overview.objectTotals.queues != nil else { return [] }
         return [ClientQuestion(request: .nodeCounters, isUrgent: false, dueAt: nodeCountersDueTime(overview, facts))]
     }
 
