@@ -167,3 +167,95 @@ def test_warrens_own_broker_shows_what_short_connections_lose(new_warren, new_pl
     problems = problems_while_publishing(place, "", "typo")
     assert problems.get("unroutable") == "critical" and "missing-exchange" not in problems
     assert problems_while_publishing(place, "gone", "orders").get("missing-exchange") == "warning"
+
+
+@contextlib.contextmanager
+def client(place, work):
+    """Calls `work` with a channel of its own again and again, until the block ends."""
+    is_over = threading.Event()
+
+    def repeat():
+        with pika.BlockingConnection(pika.URLParameters(place.uri)) as connection:
+            channel = connection.channel()
+            while not is_over.is_set():
+                work(channel)
+                connection.sleep(0.5)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        result = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            is_over.set()
+        result.result()
+
+
+@on_4_3
+def test_the_health_checks_show_a_connection_limit_and_a_new_alarm_at_once(new_rabbitmq, new_place, release):
+    broker = new_rabbitmq(release, "--config=connection_max = 2").start()
+    place = new_place(broker)
+    with pika.BlockingConnection(pika.URLParameters(place.uri)):
+        with pytest.raises(pika.exceptions.AMQPError):
+            pika.BlockingConnection(pika.URLParameters(place.uri))
+        done = place.warren("check", "--for", 0)
+        assert done.returncode == 1 and "refuses new clients: node connection limit is reached" in done.stdout, done
+    eventually(lambda: check(place, "--for", 0) == (0, "healthy", []), "health below the limit")
+    broker.order("alarm 1")
+    assert check(place, "--for", 0) == (1, "problems", ["alarm"])
+
+
+@on_4_3
+def test_nodes_with_suspended_listeners_are_critical_and_do_not_count_as_serving(new_rabbitmq, new_place, release):
+    broker = new_rabbitmq(release, "--nodes", "3").start()
+    place = new_place(broker)
+    for node in 2, 3:
+        broker.order(f"suspend {node}")
+    done = place.warren("check", "--for", 0)
+    assert done.returncode == 1 and done.stdout.count("refuses new clients: its port") == 2, done
+    gate = place.warren("check", "--safe-to-stop", broker.node_name(0), "--for", 0)
+    assert gate.returncode != 0 and "no: too few nodes could take over its clients" in gate.stdout, gate
+    for order in "resume 2", "resume 3", "drain 3":
+        broker.order(order)
+    done = place.warren("check", "--for", 8)
+    assert "in maintenance" in done.stdout and "critical" not in done.stdout, done
+
+
+@on_4_3
+def test_a_hung_job_makes_the_wait_limit_unknown_and_a_polled_queue_is_not_unused(rabbitmq, new_place, release):
+    place = new_place(rabbitmq)
+    for queue in "payments", "polled", "retired":
+        place.declare(queue, "classic")
+
+    def work(channel):
+        if not channel.consumer_tags:
+            channel.basic_qos(prefetch_count=10)
+            channel.basic_consume("payments", lambda _, delivery, __, body: body == b"hangs" or channel.basic_ack(delivery.delivery_tag))
+        channel.basic_publish("", "payments", b"order")
+
+    with client(place, work):
+        place.connection.sleep(20)
+        place.channel.basic_publish("", "payments", b"hangs")
+        for _ in range(3):
+            place.channel.basic_get("polled")
+            place.connection.sleep(30)
+        done = place.warren("check", "--for", 0, "--max-wait", "*=60s")
+        unused = place.warren("queues", "list", "--filter", "unused=true").stdout
+    assert done.returncode == 69 and "could not check the wait limit of payments" in done.stderr, done
+    assert "retired" in unused and "polled" not in unused, unused
+
+
+@on_4_3
+def test_without_history_a_check_is_not_healthy_while_messages_wait_without_progress(new_rabbitmq, new_place, release):
+    broker = new_rabbitmq(release, "--plugins=rabbitmq_prometheus", "--config=management_agent.disable_metrics_collector = true").start()
+    place = new_place(broker)
+    options = ["--for", 6, "--timeout", 10, f"--metrics=http://127.0.0.1:{broker.ports['prometheus'][0]}"]
+    place.declare("jobs.dlq", "classic")
+    place.publish("jobs.dlq", 5)
+    eventually(lambda: check(place, *options) == (0, "healthy", []), "health with only dead letters")
+    place.declare("orphan", "classic")
+    place.publish("orphan", 5)
+    hold_messages(place)
+    # The metrics of a queue are up to 5 s old.
+    place.connection.sleep(10)
+    done = place.warren("check", *options)
+    assert done.returncode == 69 and "could not check the progress of jobs and orphan" in done.stderr, done

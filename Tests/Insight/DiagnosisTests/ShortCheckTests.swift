@@ -267,6 +267,19 @@ import WarrenManagementModel
         #expect(alarms.map(\.kind) == (retriesSucceed ? [] : [.endlessRetries]))
     }
 
+    @Test("the past shows endless retries in a queue that has never acknowledged a message")
+    mutating func retriesWithoutAcks() throws {
+        let delivered = { (age: Int) in (1_000 - age) / 2 }
+        var scene = Scene(time: 0)
+        let intoWait: Fields = ["x-dead-letter-exchange": "", "x-dead-letter-routing-key": "wait"]
+        scene.queue("wait", ["x-dead-letter-exchange": "", "x-message-ttl": 8_000], ready: 90, unread: -90)
+        scene.consumed("hooks", intoWait, rejected: delivered(0), unread: 4 - delivered(0))
+        scene.consumed("mail", intoWait)
+        try look(at: scene, pastOf: "wait", ["messages": { _ in 90 }, "messages_ready": { _ in 90 }])
+        try tellPast(of: "hooks", in: scene, ["publish": { _ in 4 }, "deliver_get": delivered])
+        #expect(alarms.map(\.summary) == ["4 messages loop through wait endlessly: retries never succeed"])
+    }
+
     @Test(
         "a delay queue that worked for half a minute, and then only filled, is blocked, in whatever order the answers come",
         arguments: [[5, 10, 15], [10, 5, 15]])

@@ -65,6 +65,8 @@ package enum Gap: Hashable, Sendable, Codable {
     case observedBriefly(Queues, ids: [QueueID]?)
     /// The history of these queues does not show whether their messages are within the user's limit.
     case waitUnknown([QueueID])
+    /// These queues have kept returning to one level above 0 for longer than the user's limit.
+    case jobMayHang([QueueID])
     /// These queues have not been empty within the user's limit, and nothing suggests that a message has stayed.
     case waitUnproven([QueueID])
     /// Messages wait in these queues, no history is available, and none was finished in the short time since the start.
@@ -113,7 +115,7 @@ package enum Gap: Hashable, Sendable, Codable {
             source == .queues && Seconds(max(age, interval)) > Timeline<Int>.maxGap
         case .overdue(let sources): !Self.essentialLists.isDisjoint(with: sources)
         case .notRead, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .closedVhosts, .otherVhosts,
-            .suspectsUnread, .depthsUnknown, .progressUnknown, .waitUnknown:
+            .suspectsUnread, .depthsUnknown, .progressUnknown, .waitUnknown, .jobMayHang:
             true
         default: false
         }
@@ -138,6 +140,7 @@ package enum Gap: Hashable, Sendable, Codable {
             "make the Prometheus metrics of all nodes available, or check management_agent.disable_metrics_collector, "
                 + "management.disable_stats and management.rates_mode"
         case .waitUnknown: "observe for longer, or lower the limit"
+        case .jobMayHang: "check whether a consumer holds a message that it does not finish"
         case .progressUnseen: "observe for at least \(Standstill.minTime.asAge)"
         case .repeated: "check the broker's load and management.db_cache_multiplier"
         case .alarmsUnknown, .depthsUnknown: "this is temporary if a node is starting or overloaded"
@@ -153,7 +156,8 @@ package enum Gap: Hashable, Sendable, Codable {
         case .depthsUnknown(let queues): "the messages of \(queues.countText)"
         case .progressUnknown(let queues): "the progress of \(queues.countText)"
         case .pastUnknown(let source): "the last minutes of some \(source.rawValue)"
-        case .waitUnknown(let ids), .waitUnproven(let ids): "the wait limit of \(ids.map(\.name).listed)"
+        case .waitUnknown(let ids), .waitUnproven(let ids), .jobMayHang(let ids):
+            "the wait limit of \(ids.map(\.name).listed)"
         case .progressUnseen(let ids): "the progress of \(ids.map(\.name).listed)"
         case .healthUnread: "whether the nodes accept new clients"
         case .unusedLimits(let patterns): "the wait limit for \(patterns.listed)"
@@ -208,6 +212,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .repeated: "the broker repeats an old list"
         case .pastUnknown: "the broker has not supplied their history"
         case .waitUnknown: "the history does not show when the oldest message arrived"
+        case .jobMayHang: "the queue keeps returning to the same level above 0, so a job may be hanging"
         case .waitUnproven: "the queue has not been empty in that time, so an old message may be among the newer ones"
         case .progressUnseen: "messages wait, none has been finished yet, and the broker keeps no history"
         case .healthUnread: "the health checks are not complete"
@@ -238,16 +243,11 @@ package enum Gap: Hashable, Sendable, Codable {
         case .shovelTargetsUnknown(let ids):
             let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
             return idsInVhost.isEmpty ? nil : .shovelTargetsUnknown(idsInVhost)
-        case .waitUnknown(let ids):
-            let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
-            return idsInVhost.isEmpty ? nil : .waitUnknown(idsInVhost)
+        case .waitUnknown(let ids): return ids.narrowed(to: vhost).map(Gap.waitUnknown)
+        case .waitUnproven(let ids): return ids.narrowed(to: vhost).map(Gap.waitUnproven)
+        case .jobMayHang(let ids): return ids.narrowed(to: vhost).map(Gap.jobMayHang)
+        case .progressUnseen(let ids): return ids.narrowed(to: vhost).map(Gap.progressUnseen)
         case .publishesUnaccounted: return self
-        case .waitUnproven(let ids):
-            let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
-            return idsInVhost.isEmpty ? nil : .waitUnproven(idsInVhost)
-        case .progressUnseen(let ids):
-            let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
-            return idsInVhost.isEmpty ? nil : .progressUnseen(idsInVhost)
         case .healthUnread: return self
         case .otherVhosts: return nil
         case .depthsUnknown(let queues): return queues[vhost].map { .depthsUnknown([vhost: $0]) }
@@ -423,6 +423,14 @@ extension BrokerObject {
     fileprivate func belongs(to name: String) -> Bool {
         if type == .vhost { return self.name.exact == name.exact }
         return vhost.isEmpty || vhost.exact == name.exact
+    }
+}
+
+extension [QueueID] {
+    /// The queues of one virtual host; nil if it has none.
+    fileprivate func narrowed(to vhost: String) -> [QueueID]? {
+        let ids = filter { $0.vhost.exact == vhost.exact }
+        return ids.isEmpty ? nil : ids
     }
 }
 

@@ -147,6 +147,8 @@ extension Timeline<Int> {
         for row in rows where row.until >= other.start {
             for time in [Swift.max(row.time, other.start), row.until] {
                 let otherValue = other.value(ago: other.end - time) ?? 0
+                // A counter that stands still for a long time is no gap in the observation.
+                if time - difference.end > Self.maxGap { difference.extend(to: time) }
                 difference.append(row.value - otherValue, at: time)
             }
         }

@@ -180,3 +180,17 @@ func filterOnUnknownFigure() throws {
     #expect(state.queues.rows.isEmpty && state.lines[2].contains("1 unknown"))
     #expect(state.lines.contains { $0.contains("The filter cannot judge 1 queue") })
 }
+
+@Test(
+    "a lower bound passes or fails only if every age up to the upper bound would",
+    arguments: [
+        ("age>5m", .infinity, true), ("age<5m", .infinity, false), ("age>=9m", .infinity, true),
+        ("age>12m", .infinity, nil), ("age<12m", .infinity, nil), ("!age>12m", .infinity, nil), ("age=10m", 660, nil),
+        ("age<12m", 660, true), ("age>12m", 660, false), ("age=9m", 540, true),
+    ] as [(String, Double, Bool?)])
+func lowerBound(text: String, upperBound: Double, outcome: Bool?) throws {
+    let age = Column<Int>.age("AGE", 6, 0, "", { $0 }).upTo { _ in upperBound }.field("age")
+    let filter = try Filter(text, columns: [age], searchesColumns: false)
+    #expect(try filter.passing([540]) == (outcome == true ? [540] : []))
+    #expect(try filter.undecidedCount(in: [540]) == (outcome == nil ? 1 : 0))
+}

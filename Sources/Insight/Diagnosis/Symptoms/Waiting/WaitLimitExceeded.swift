@@ -64,8 +64,10 @@ struct WaitLimitExceeded: ProblemRule {
         case kept
         /// It may be exceeded, but nothing suggests that.
         case unproven
-        /// There is a reason to think that it is exceeded.
-        case doubtful
+        /// The history does not reach the arrival of the oldest message.
+        case unknown
+        /// A message seems to stay while the others pass.
+        case suspicious
     }
 
     /// The gaps for the queues whose messages may be over their limit, although that cannot be shown.
@@ -75,7 +77,10 @@ struct WaitLimitExceeded: ProblemRule {
             guard let limit = facts.waitLimits[queue.id], Seconds(queue.age?.seconds ?? 0) <= limit else { continue }
             queues[compliance(of: queue, with: limit), default: []].append(queue.id)
         }
-        return [queues[.doubtful].map(Gap.waitUnknown), queues[.unproven].map(Gap.waitUnproven)].compactMap { $0 }
+        return [
+            queues[.suspicious].map(Gap.jobMayHang), queues[.unknown].map(Gap.waitUnknown),
+            queues[.unproven].map(Gap.waitUnproven),
+        ].compactMap { $0 }
     }
 
     /// An age is a lower bound, so it proves that a limit is kept only if it cannot be much higher.
@@ -86,11 +91,11 @@ struct WaitLimitExceeded: ProblemRule {
             queue.role == .delay && !queue.rules.keepsDeadLetters
             && queue.rules.messageTTL.map { Seconds(milliseconds: $0) <= limit } == true
         if wasEmptyInTime || expiresInTime { return .kept }
-        guard let age = queue.age else { return .doubtful }
+        guard let age = queue.age else { return .unknown }
         let mayStarve = queue.hasPriorities && queue.ready.duration { $0 > 0 } >= knownTime
-        if age.predatesHistory || mayStarve { return .doubtful }
+        if age.predatesHistory || mayStarve { return .unknown }
         guard age.mayBeHigher else { return .kept }
-        return keepsReturningToOneLevel(queue, over: limit) ? .doubtful : .unproven
+        return keepsReturningToOneLevel(queue, over: limit) ? .suspicious : .unproven
     }
 
     /// Whether the queue's lowest level is the same in each third of a time, as when one job hangs while the others
