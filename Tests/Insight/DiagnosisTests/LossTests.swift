@@ -54,7 +54,7 @@ struct LossTests {
         #expect(watch.raised == ["critical dead-letters-lost orders"] && watch.alarms == watch.raised)
         try watch.pass(180, build)
         #expect(
-            watch.alarms.isEmpty && watch.verdict.notes.first?.problem.summary.hasPrefix("lost 60 messages") == true)
+            watch.alarms.isEmpty && watch.verdict.notes.first?.problem.summary.hasPrefix("lost 80 messages") == true)
     }
 
     @Test("a loss becomes a note as soon as its queue gets a dead-letter queue, and stays in the balance")
@@ -98,7 +98,9 @@ struct LossTests {
         #expect(watch.verdict.notChecked == [.deliveriesNotCounted(["/": 1]), .notCounted(["/": 1], .deadLetterRoute)])
     }
 
-    @Test("drops that only the nodes have counted are a problem, unless a queue is meant to drop", arguments: [false, true])
+    @Test(
+        "drops that only the nodes have counted are a problem, unless a queue is meant to drop",
+        arguments: [false, true])
     func unplaced(hasLatestValue: Bool) throws {
         let watch = try Watch(minutes: 4) {
             var counters = NodeCounters()

@@ -49,11 +49,11 @@ package struct Balance: Sendable {
     /// The most readings that a balance is made from.
     private static let maxReadings = 60.0
     /// Figures that are one lag apart differ by up to this many times the usual traffic of that time.
-    private static let rhythmMargin = 1.5
-    /// A difference keeps growing if it has done so for this many windows of readings.
-    private static let gradualWindows = 3.0
+    private static let lagMargin = 1.25
+    /// The share of one lag's traffic by which a difference can drift.
+    private static let driftShare = 0.75
     /// Consumers may hold this share of the traffic without ever being seen to.
-    private static let unseenShare = 0.005
+    private static let unseenShare = 0.0025
 
     /// The seconds that the figures cover.
     package let period: Double
@@ -88,14 +88,30 @@ package struct Balance: Sendable {
 
         let times = Array(readings.times.suffix(level.count))
         let course = Loss(times: times, differences: level, delay: times[0] - readings.times[0])
-        let slack = Self.tolerance + Self.unseenMessages(in: readings, timing: timing)
         missing = course?.count ?? 0
-        // Timing shifts the difference once or now and then, so one that keeps growing needs only half the slack.
-        let windowTime = Double(timing.readings) * timing.lag
-        let keepsGrowing = course?.isGradual(over: Self.gradualWindows * windowTime) == true
-        let isLoss = missing > slack || (keepsGrowing && missing > Self.tolerance + slack / 2)
-        loss = isLoss ? course : nil
-        hasSurplus = Self.smallestFall(in: readings, window: timing.readings) > slack
+        loss = course.flatMap { Self.exceedsTiming($0, level, readings, timing) ? $0 : nil }
+
+        let noise = Self.tolerance + Int(Self.lagMargin * timing.lag * readings.busiestRate(in: 0..<readings.count))
+        hasSurplus = Self.smallestFall(in: readings, window: timing.readings) > noise
+    }
+
+    /// Whether more messages are missing than the timing of the readings can explain. `level` has the difference for
+    /// each window.
+    private static func exceedsTiming(_ course: Loss, _ level: [Int], _ readings: Readings, _ timing: Timing) -> Bool {
+        let excess = Double(course.count - tolerance)
+        // Timing can shift the difference once or twice, but cannot make it grow again and again.
+        let keepsGrowing = course.isGradual(over: Double(timing.readings) * timing.lag)
+        if keepsGrowing, excess > drift(in: readings, timing) { return true }
+
+        // Otherwise each end of the rise can be wrong by the traffic of one lag, in the quietest window that shows it.
+        func quietestRate(where shows: (Int) -> Bool) -> Double {
+            let windows = level.indices.filter { shows(level[$0]) }.map { $0..<$0 + timing.readings }
+            return windows.map(readings.busiestRate).min() ?? 0
+        }
+        let lowest = level.min() ?? 0
+        let risen = lowest + (course.rises.last?.count ?? 0)
+        let rates = quietestRate { $0 == lowest } + quietestRate { $0 >= risen }
+        return excess > lagMargin * timing.lag * rates
     }
 
     /// The difference at the end of each window of readings. It moves only as far as the readings force it to.
@@ -115,17 +131,13 @@ package struct Balance: Sendable {
         return first.lowerBound - last.upperBound
     }
 
-    /// By how many messages the readings can be wrong throughout a window. That happens if work comes and goes in the
-    /// rhythm of the samples, so it is limited by the traffic that was kept up for a whole window.
-    private static func unseenMessages(in readings: Readings, timing: Timing) -> Int {
-        let rate = max(
-            readings.sustainedRate(of: readings.entered, window: timing.readings),
-            readings.sustainedRate(of: readings.left, window: timing.readings))
-        let byRhythm = rhythmMargin * rate * timing.lag
+    /// How far the difference can drift little by little, as work that comes and goes in a rhythm slides past the samples.
+    private static func drift(in readings: Readings, _ timing: Timing) -> Double {
+        let byRhythm = driftShare * timing.lag * readings.sustainedRate(window: timing.readings)
         // A large batch would have been seen at least in part.
         let traffic = Double(readings.left[readings.count - 1] - readings.left[0])
-        let byDepth = 2 * Double(readings.held.max() ?? 0) + unseenShare * max(0, traffic)
-        return Int(min(byRhythm, byDepth))
+        let byDepth = Double(readings.held.max() ?? 0) + unseenShare * max(0, traffic)
+        return min(byRhythm, byDepth)
     }
 }
 

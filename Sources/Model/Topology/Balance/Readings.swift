@@ -72,15 +72,19 @@ struct Readings {
         return estimate - error...estimate + error
     }
 
-    /// The highest rate per second that a counter has kept up between all readings of a window.
-    func sustainedRate(of counter: [Int], window: Int) -> Double {
-        let rates = times.indices.dropFirst().map { index -> Double in
-            let seconds = times[index] - times[index - 1]
-            return Double(counter[index] - counter[index - 1]) / seconds
-        }
+    /// The most messages per second that have entered or left between two of these readings; 0 for a single reading.
+    func busiestRate(in range: Range<Int>) -> Double { range.dropFirst().map(rate(before:)).max() ?? 0 }
+
+    /// The highest rate that was kept up between all readings of a window.
+    func sustainedRate(window: Int) -> Double {
+        let rates = times.indices.dropFirst().map(rate(before:))
         let length = min(max(1, window - 1), rates.count)
-        let lowestRates = (0...rates.count - length).compactMap { rates[$0..<$0 + length].min() }
-        return max(0, lowestRates.max() ?? 0)
+        return (0...rates.count - length).compactMap { rates[$0..<$0 + length].min() }.max() ?? 0
+    }
+
+    private func rate(before index: Int) -> Double {
+        let count = max(entered[index] - entered[index - 1], left[index] - left[index - 1], 0)
+        return Double(count) / (times[index] - times[index - 1])
     }
 
     /// Takes the purged messages out of what is owed, and returns their number. `ttl` is in seconds.
