@@ -9,16 +9,16 @@
 source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 
-# The script gives its order and reads the answer through these descriptors.
-exec 7<&"${BROKER[0]}" 8>&"${BROKER[1]}"
-python3 - "$amqp" "$http" <<'PYTHON'
+# The script gives its order to rabbitmq.py, and reads the answer, through the descriptors of this shell.
+python3 - "$amqp" "$http" "/proc/$$/fd/${BROKER[1]}" "/proc/$$/fd/${BROKER[0]}" <<'PYTHON'
 import http.client
 import os
 import select
 import socket
 import sys
 
-amqp_port, http_port = map(int, sys.argv[1:])
+amqp_port, http_port = map(int, sys.argv[1:3])
+orders, answers = os.open(sys.argv[3], os.O_WRONLY), os.open(sys.argv[4], os.O_RDONLY)
 connection = http.client.HTTPConnection("127.0.0.1", http_port)
 
 
@@ -35,9 +35,9 @@ def state(port):
 
 
 status("is-in-service")
-os.write(8, b"suspend 1\n")
+os.write(orders, b"suspend 1\n")
 # RabbitMQ closes a connection that is idle for 5 s.
-while not select.select([7], [], [], 1)[0]:
+while not select.select([answers], [], [], 1)[0]:
     status("is-in-service")
 seen = state(amqp_port), state(http_port), status("ready-to-serve-clients"), status("protocol-listener/amqp")
 print("AMQP port: {}; management port: {}; ready-to-serve-clients: {}; protocol-listener/amqp: {}".format(*seen))

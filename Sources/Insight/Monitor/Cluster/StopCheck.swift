@@ -84,7 +84,8 @@ package struct StopCheck: Hashable, Sendable {
             Self.absence(of: node, state.cluster) ?? Self.lossOfMajority(impact, stopping: node, queues, state.cluster),
             Self.refusingPeers(of: node, state),
             Self.unsteadiness(beside: node, state.clusterLog),
-            Self.doubt(about: node, census, state) ?? Self.missingHealthChecks(state),
+            Self.doubt(about: node, census, state),
+            Self.missingHealthChecks(state),
         ]
         let remainingQueues = queues.filter { !impact.transient.contains($0.id) }
         let risks =
@@ -186,7 +187,8 @@ package struct StopCheck: Hashable, Sendable {
     }
 
     private static func missingHealthChecks(_ state: MonitorState) -> Objection? {
-        guard state.health.isIncomplete else { return nil }
+        // While the nodes wait for each other, that is the objection, and the checks are not repeated.
+        guard state.health.isIncomplete, !state.cluster.hasHangingLists, !state.cluster.isDivided else { return nil }
         return Objection(
             answer: .unknown, reason: "it is not known yet whether the nodes accept new clients", awaitsData: true)
     }
