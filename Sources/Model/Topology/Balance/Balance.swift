@@ -36,7 +36,7 @@ package struct Balance: Sendable {
         let readings: Int
 
         /// For a broker that computes its figures for each request.
-        package static let live = Timing(lag: 1, readings: 1)
+        package static let live = Timing(lag: 1, readings: 2)
 
         /// For a broker that collects statistics now and then, so that its figures are up to `lag` seconds apart.
         package static func sampled(lag: Double) -> Timing { Timing(lag: max(lag, live.lag), readings: 5) }

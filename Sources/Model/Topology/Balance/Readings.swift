@@ -34,6 +34,9 @@ struct Readings {
             let time = end - Double(age) * interval
             let samples = histories.indices.map { histories[$0].nearest(to: time, from: &indices[$0]) }
             guard samples.allSatisfy({ $0.distance(to: time) <= Self.reach * interval }) else { continue }
+            // A sample that was seen only once is one reading, however many times it is nearest to.
+            let isRepeat = samples.elementsEqual(previous) { $0.from == $1.from }
+            if isRepeat, samples.contains(where: { $0.from == $0.until }) { continue }
             append(samples, after: previous.isEmpty ? samples : previous, at: time)
             previous = samples
         }
