@@ -122,6 +122,19 @@ struct LossTests {
         #expect(watch.alarms == ["critical messages-expire codes"])
     }
 
+    /// Measured on RabbitMQ 4.3.6: findings/quorum-queue-counts-get-as-consumer.sh.
+    @Test("a quorum queue is added up although it counts a polling client as a consumer")
+    func polledQuorumQueue() throws {
+        let watch = try Watch(minutes: 4) {
+            let gets = JSONValue.integer(4 * $0.time + 1)
+            let counts: Fields = ["publish": gets, "get": gets, "deliver_get": gets, "ack": .integer(3 * $0.time)]
+            $0.queue(
+                "orders", ["x-queue-type": "quorum"], unacked: 1,
+                more: ["consumers": 1, "message_stats": .object(counts)])
+        }
+        #expect(watch.alarms == ["critical dead-letters-lost orders"])
+    }
+
     @Test("unroutable messages that come in bursts stay visible between them")
     func unroutableBursts() throws {
         let watch = try Watch(minutes: 8) {

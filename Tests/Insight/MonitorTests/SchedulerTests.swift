@@ -9,7 +9,12 @@ import WarrenManagementModel
     private var rig = MonitorRig(
         .rabbit, visible: [.overview, .nodes, .queues, .channels, .exchanges, .wiring], diagnosis: DiagnosisOptions())
 
-    init() { rig.queues = (0..<30).map { QueueInfo("q\($0)", ready: 1_000) } }
+    init() {
+        var stats = MessageStats()
+        stats.publish = Measured(1_000, rate: 0)
+        rig.queues = (0..<30).map { QueueInfo("q\($0)", ready: 1_000) }
+        for index in rig.queues.indices { rig.queues[index].messageStats = stats }
+    }
 
     private var verdict: Verdict { Verdict(rig.state.problems) }
 

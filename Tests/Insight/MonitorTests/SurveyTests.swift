@@ -86,7 +86,7 @@ import WarrenManagementModel
     mutating func quietQueueWakes() {
         rig.queues = (0..<600).map { QueueInfo("q\($0)", ready: 0) }
         rig.run(until: 30)
-        #expect(rig.state.problems.notChecked.isEmpty && rig.state.problems.open.isEmpty)
+        #expect(rig.state.problems.notChecked == [.notCounted(["/": 600], .unread)] && rig.state.problems.open.isEmpty)
         rig.queues[599] = QueueInfo("q599", ready: 1_000)
         rig.run(until: 40)
         #expect(rig.state.problems.open.map(\.subject.name) == ["q599"])

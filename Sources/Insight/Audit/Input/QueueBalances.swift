@@ -130,15 +130,15 @@ struct QueueBalances: Sendable {
             since = uptimes.count > 1 ? startTime - (uptimes.min() ?? 0) : -.infinity
 
             // The counters include only the consumers on channels of AMQP 0-9-1.
-            let consumers = (snapshot.consumers ?? []).filter { $0.channelDetails?.number != nil }
-            let consumersByQueue = Dictionary(grouping: consumers, by: \.queue)
+            let consumersByQueue = Dictionary(grouping: snapshot.consumers ?? [], by: \.queue)
             // Such a framework publishes a copy of each message that it rejects.
             let retryExchanges = snapshot.exchanges.filter { FrameworkProfile.Purpose.retryExchange.matches($0.name) }
             let copyingVhosts = Set(retryExchanges.map(\.vhost))
             let counted = measured.filter { queue in
-                let isPolled = queue.consumers == 0 && queue.messageStats?.get?.value ?? 0 > 0
+                let isPolled = queue.isOnlyPolled(listedConsumers: consumersByQueue[queue.id]?.count ?? 0)
                 let isCopied = isPolled && copyingVhosts.contains(queue.vhost)
-                let areConsumersCounted = consumersByQueue[queue.id, default: []].count >= queue.consumers ?? 0
+                let channelCount = consumersByQueue[queue.id, default: []].count { $0.channelDetails?.number != nil }
+                let areConsumersCounted = isPolled || channelCount >= queue.consumers ?? 0
                 return queue.type != .stream && queue.mqttClient == nil && areConsumersCounted && !isCopied
             }
             countedQueues = Set(counted.map(\.id))

@@ -16,7 +16,8 @@ struct FrameworkCopies {
     /// Nil unless a known framework polls the queue.
     init?(_ queue: QueueFacts) {
         let exchanges = queue.facts.frameworkExchanges[queue.id.vhost.exact] ?? []
-        guard queue.isPolled, let exchange = exchanges.first(where: { Purpose.retryExchange.matches($0.info.name) }),
+        guard queue.isOnlyPolled,
+            let exchange = exchanges.first(where: { Purpose.retryExchange.matches($0.info.name) }),
             let profile = FrameworkProfile.recognizing(exchange.info.name, as: .retryExchange)
         else { return nil }
         self.queue = queue
@@ -30,7 +31,7 @@ struct FrameworkCopies {
     private static func uncopiedShare(around queue: QueueFacts, retried: Timeline<Int>) -> Double {
         let facts = queue.facts
         let neighbours = facts.queues.filter { $0.id.vhost.exact == queue.id.vhost.exact }
-        let polledQueues = neighbours.filter(\.isPolled)
+        let polledQueues = neighbours.filter(\.isOnlyPolled)
         let errorQueues = neighbours.filter { $0.role == .deadLetters }
         let copyCounters = [retried] + errorQueues.map(\.published)
         // `count` reads a counter, either as its total or as its recent change.
@@ -49,9 +50,4 @@ struct FrameworkCopies {
         let recentShare = canCompare ? missingShare { $0.change(over: facts.periods.long) } : overallShare
         return min(overallShare, recentShare)
     }
-}
-
-extension QueueFacts {
-    /// Whether its messages are taken with `basic.get` alone.
-    fileprivate var isPolled: Bool { !hasConsumers && (record.info?.messageStats?.get?.value ?? 0) > 0 }
 }

@@ -24,21 +24,30 @@ extension QueueFacts {
     /// The backlog that shows expiry, as a share of the messages that were published within one TTL. In theory it holds
     /// all of them, but priorities and timing can make it smaller.
     private static let minBacklogShare = 0.5
+    /// Undelivered messages are the main loss if they are at least this share of those that seem to be rejected.
+    private static let minUnreadShare = 0.25
 
     /// How this queue is proven to lose messages; nil if it is not. No counter shows the arrival of dead letters, so
     /// only the settings and the depth of their queue can show that it drops them.
     fileprivate func provenLoss(getsDeadLetters: Bool) -> QueueLoss.Reason? {
         let unread = undelivered?.missing ?? 0
         let rejected = rejections?.missing ?? 0
-        let mostlyRejects = rejected > max(unread, Balance.tolerance)
-        if mostlyRejects, deadLetterFate.isLost { return .rejected(deliveryLimit: reachedDeliveryLimit) }
-        guard getsDeadLetters || unread > Balance.tolerance else { return nil }
+        let dropsUnread = unread > Balance.tolerance
+        let ofUnread = dropsUnread || getsDeadLetters ? reasonForUnread(areCounted: dropsUnread) : nil
+        guard rejected > max(unread, Balance.tolerance), deadLetterFate.isLost else { return ofUnread }
+        // A message that is requeued, and then expires or overflows, looks rejected too.
+        let dropsManyUnread = dropsUnread && Double(unread) >= Self.minUnreadShare * Double(rejected)
+        return (dropsManyUnread ? ofUnread : nil) ?? .rejected(deliveryLimit: reachedDeliveryLimit)
+    }
 
+    /// Why the queue loses messages that it has not delivered. `areCounted` says whether its own counters show that.
+    private func reasonForUnread(areCounted: Bool) -> QueueLoss.Reason? {
         if rules.refusesWhenFull, let limit = approachedLimit ?? limitShownByNacks { return .refused(limit) }
         guard deadLetterFate.isLost else { return nil }
         if let limit = approachedLimit { return .overflowed(limit) }
-        if hasBacklogReachedTTL || role == .delay { return .expired }
-        return reasonByElimination
+        let mayHaveBeenFull = rules.maxBytes != nil && record.bytesPerMessage == nil
+        if role == .delay || (hasBacklogReachedTTL && !mayHaveBeenFull) { return .expired }
+        return areCounted ? reasonByElimination : nil
     }
 
     /// Whether the queue can drop messages although no sample has shown it full, or its messages old.

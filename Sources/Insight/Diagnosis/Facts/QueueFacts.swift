@@ -85,6 +85,11 @@ final class QueueFacts {
 
     var hasConsumers: Bool { (record.consumerCount ?? 0) > 0 }
 
+    /// Whether its messages are taken with `basic.get` alone.
+    var isOnlyPolled: Bool {
+        guard record.consumers != nil || !facts.observed.lacksConsumers || !hasConsumers else { return false }
+        return record.info?.isOnlyPolled(listedConsumers: record.consumers?.count ?? 0) == true
+    }
     /// Whether it ever had a consumer, as far as the broker remembers.
     var wasConsumed: Bool { record.consumedAt != nil || latest.settled > 0 }
 
@@ -118,7 +123,7 @@ final class QueueFacts {
     /// For how long the broker's counters have included all deliveries of the queue; 0 if they miss some, or if that is
     /// not known.
     var countedFor: Seconds {
-        let areConsumersKnown = !hasConsumers || record.consumers?.isEmpty == false
+        let areConsumersKnown = !hasConsumers || record.consumers?.isEmpty == false || isOnlyPolled
         guard facts.hasCounters, areConsumersKnown else { return 0 }
         guard record.consumers?.allSatisfy(\.isCounted) != false else { return 0 }
         guard let lastUncountedConsumerAt = record.uncountedAt else { return .infinity }

@@ -96,7 +96,8 @@ struct OrdinaryInstallationTests {
 
     @Test("beside long names the diagnosis still says what is wrong", arguments: [80, 120])
     func diagnosis(columns: Int) throws {
-        #expect(try Company.console(Size(columns: columns, rows: 36), .diagnosis).lines[3].contains("WHAT IS WRONG"))
+        let lines = try Company.console(Size(columns: columns, rows: 36), .diagnosis).lines
+        #expect(lines.contains { $0.contains("OBJECT") && $0.contains("WHAT IS WRONG") })
     }
 
     @Test("a backlog says when it will be full or empty")

@@ -56,7 +56,7 @@ struct MessagesBox: BoxView {
         }
         if let scope { notes.append(scope) }
         if isDrawnAsList, let totals = state.verdict.balance?.totals {
-            notes.insert("lost \(totals.lost.grouped) in \(totals.period)", at: totals.lost > 0 ? notes.endIndex : 0)
+            notes.insert("lost \(totals.lost.grouped) in \(totals.period)", at: 0)
         }
         let protocols = monitor.problems.uncountedProtocols
         if !protocols.isEmpty {
