@@ -148,8 +148,6 @@ struct MonitorRig {
     /// Every queue has grown by a message a second.
     private static func history(of queue: QueueInfo) -> Reading {
         let levels = (0...60).map { max(0, (queue.messagesReady ?? 0) - 5 - 10 * $0) }
-        var figures = ["messages": levels, "messages_ready": levels]
-        if queue.messageStats?.publish != nil { figures["publish"] = levels }
-        return .queue(queue, past: KeptCounters(figures: figures))
+        return .queue(queue, past: KeptCounters(figures: ["messages": levels, "messages_ready": levels]))
     }
 }

@@ -9,21 +9,18 @@ import WarrenManagementModel
     private var rig = MonitorRig(
         .rabbit, visible: [.overview, .nodes, .queues, .channels, .exchanges, .wiring], diagnosis: DiagnosisOptions())
 
-    init() {
-        var stats = MessageStats()
-        stats.publish = Measured(1_000, rate: 0)
-        rig.queues = (0..<30).map { QueueInfo("q\($0)", ready: 1_000) }
-        for index in rig.queues.indices { rig.queues[index].messageStats = stats }
-    }
+    init() { rig.queues = (0..<30).map { QueueInfo("q\($0)", ready: 1_000) } }
 
     private var verdict: Verdict { Verdict(rig.state.problems) }
+    /// What was not checked, apart from the balance. These queues grow without any publish being counted.
+    private var gaps: [Gap] { verdict.notChecked.filter { $0 != .notCounted(["/": 30], .otherPublishers) } }
 
     @Test("a distant broker gets more requests at once, and is read as often as a near one", arguments: [0.1, 0.3, 1])
     mutating func distant(roundTrip: Double) {
         rig.roundTrip = roundTrip
         rig.work = { _ in 0.005 }
         rig.run(until: 7 * roundTrip)
-        #expect(verdict.alarms.count == 30 && verdict.notChecked.isEmpty)
+        #expect(verdict.alarms.count == 30 && gaps.isEmpty)
         rig.run(until: 119)
         #expect(rig.core.scheduler.link.concurrency == 8 && rig.mostInFlight <= 10)
         #expect(rig.times(of: .allQueues).count == 24)
@@ -36,7 +33,7 @@ import WarrenManagementModel
         rig.isSerial = true
         rig.work = { _ in 0.3 }
         rig.run(until: 10)
-        #expect(verdict.alarms.count == 30 && verdict.notChecked.isEmpty)
+        #expect(verdict.alarms.count == 30 && gaps.isEmpty)
         let later = rig.run(until: 310)
         #expect(Double(later.count) * 0.3 < 150)
         #expect(rig.core.scheduler.link.concurrency == 2 && rig.mostInFlight <= 5)
@@ -56,7 +53,7 @@ import WarrenManagementModel
         #expect(rig.times(of: .allQueues).count { $0 >= 1_000 } >= 6_000 / 5 - 1)
         #expect(rig.times(of: .nodes).count { $0 >= 1_000 } >= 6_000 / 5 - 1)
         #expect(
-            verdict.notChecked.contains { $0.subject.hasSuffix("of connections") && $0.reason.contains("is costly") })
+            gaps.contains { $0.subject.hasSuffix("of connections") && $0.reason.contains("is costly") })
         #expect(verdict.blindSpots.isEmpty)
     }
 
@@ -131,7 +128,7 @@ import WarrenManagementModel
         #expect(verdict.alarms.first?.problem.summary.hasPrefix("stale: ") == true)
         rig.work = { _ in 0 }
         rig.run(until: 200)
-        #expect(verdict.notChecked.isEmpty)
+        #expect(gaps.isEmpty)
         #expect(verdict.alarms.map(\.problem.freshness) == Array(repeating: .current, count: 30))
     }
 
@@ -139,7 +136,7 @@ import WarrenManagementModel
     mutating func oneHangs() {
         rig.work = { $0 == .channels(vhost: nil) ? 100 : 0 }
         rig.run(until: 19)
-        #expect(verdict.alarms.count == 30 && verdict.notChecked == [.overdue([.channels])])
+        #expect(verdict.alarms.count == 30 && gaps == [.overdue([.channels])])
         rig.run(until: 120)
         #expect(!rig.published.contains { $0.problems.notChecked.isEmpty })
     }
@@ -149,14 +146,14 @@ import WarrenManagementModel
         let error = EndpointError.server(status: 500, reason: "oops")
         rig.fail(.connections(vhost: nil), with: error)
         rig.run(until: 1)
-        #expect(verdict.alarms.count == 30 && verdict.notChecked == [.failed(.connections, reason: error.message)])
+        #expect(verdict.alarms.count == 30 && gaps == [.failed(.connections, reason: error.message)])
     }
 
     @Test("no queue is judged before the bindings have arrived, which tell what it is for")
     mutating func orderOfAnswers() {
         rig.work = { $0 == .survey(.bindings) ? 4 : 0 }
         rig.run(until: 3.9)
-        #expect(verdict.alarms.isEmpty && verdict.notChecked == [.notRead] && rig.state.queues.value?.items.count == 30)
+        #expect(verdict.alarms.isEmpty && gaps == [.notRead] && rig.state.queues.value?.items.count == 30)
         rig.run(until: 4)
         #expect(verdict.alarms.count == 30)
     }
@@ -165,7 +162,7 @@ import WarrenManagementModel
     mutating func lateBindings() {
         rig.fail(.survey(.bindings), with: .server(status: 502, reason: ""))
         rig.run(until: 4)
-        #expect(verdict.alarms.isEmpty && verdict.notChecked == [.overdue([.bindings])])
+        #expect(verdict.alarms.isEmpty && gaps == [.overdue([.bindings])])
         rig.repair()
         rig.run(until: 5)
         #expect(verdict.alarms.count == 30, "the list is asked for again long before its turn")
@@ -184,7 +181,7 @@ import WarrenManagementModel
         let failing = rig.queues.map(\.id).sorted().prefix(20).map { Query.object(.queue($0)) }
         rig.script = { query, _ in failing.contains(query) ? .failure(.server(status: status, reason: "")) : nil }
         rig.run(until: 10)
-        #expect(verdict.alarms.count == 10 && verdict.notChecked.contains(.suspectsUnread(["/": 20])))
+        #expect(verdict.alarms.count == 10 && gaps.contains(.suspectsUnread(["/": 20])))
         rig.repair()
         rig.run(until: 25)
         #expect(verdict.alarms.count == 30)
