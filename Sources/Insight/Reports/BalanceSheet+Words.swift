@@ -6,6 +6,7 @@ extension BalanceSheet.Totals {
     /// The time that the figures cover, such as "10m". A balance leaves out the readings that are too new to be
     /// compared, so minutes are rounded up.
     package var period: String {
+        let seconds = min(max(0, seconds), KeptCounters.span)
         let minutes = (seconds + 59) / 60
         return Figures.wholeAge(.seconds(seconds > 60 ? minutes * 60 : seconds))
     }

@@ -135,6 +135,18 @@ struct LossTests {
         #expect(watch.alarms == ["critical dead-letters-lost orders"])
     }
 
+    @Test("unroutable messages stay in the balance after their repair, as a note")
+    func unroutableEarlier() throws {
+        let watch = try Watch(minutes: 6) {
+            let lost = min($0.time, 120)
+            $0.consumed("orders", acked: 5 * $0.time - lost)
+            $0.exchange("shop", to: ["orders"], in: 5 * $0.time, out: 5 * $0.time - lost)
+            $0.vhostCounts = ["drop_unroutable": lost]
+        }
+        #expect(watch.alarms.isEmpty && watch.verdict.balance?.totals?.lost == 120)
+        #expect(watch.verdict.notes.map(\.problem.summary) == ["120 messages matched no binding, the last 3m ago"])
+    }
+
     @Test("unroutable messages that come in bursts stay visible between them")
     func unroutableBursts() throws {
         let watch = try Watch(minutes: 8) {

@@ -5,7 +5,8 @@ import WarrenTopology
 /// What has become of the messages of the last ten minutes. A message counts once for each queue that it reaches, and
 /// once if it reaches none.
 package struct BalanceSheet: Hashable, Sendable, Codable {
-    /// The sum for one vhost, or for all. `published` equals the other four figures together.
+    /// The sum for one vhost, or for all. `published` equals the other four figures together. The arithmetic wraps, because
+    /// a recording can have any numbers.
     package struct Totals: Hashable, Sendable, Codable {
         package var published = 0
         /// Acknowledged, or delivered with automatic acks.
@@ -17,12 +18,12 @@ package struct BalanceSheet: Hashable, Sendable, Codable {
         package var seconds = 0
 
         /// By how many messages the queues have grown; negative if they have shrunk.
-        package var waiting: Int { published - finished - removed - lost }
+        package var waiting: Int { published &- finished &- removed &- lost }
 
         fileprivate static func + (left: Totals, right: Totals) -> Totals {
             Totals(
-                published: left.published + right.published, finished: left.finished + right.finished,
-                removed: left.removed + right.removed, lost: left.lost + right.lost,
+                published: left.published &+ right.published, finished: left.finished &+ right.finished,
+                removed: left.removed &+ right.removed, lost: left.lost &+ right.lost,
                 seconds: max(left.seconds, right.seconds))
         }
     }
@@ -65,7 +66,7 @@ package struct BalanceSheet: Hashable, Sendable, Codable {
     package var totals: Totals? { totalsByVhost.isEmpty ? nil : totalsByVhost.values.reduce(Totals(), +) }
 
     /// How many queues could not be counted. ``Verdict/notChecked`` says why.
-    package var uncountedQueues: Int { uncountedByVhost.values.reduce(0, +) }
+    package var uncountedQueues: Int { uncountedByVhost.values.reduce(0, &+) }
 
     /// The part that concerns one vhost; the whole sheet for nil.
     package func narrowed(to vhost: String?) -> BalanceSheet {

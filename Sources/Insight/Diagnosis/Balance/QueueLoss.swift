@@ -174,15 +174,6 @@ extension Facts {
         guard let counts = observed.nodeCounts, counts.withoutExchange.end > time + comparableTime else { return false }
         return counts.totalDrops.values.allSatisfy { $0 == 0 }
     }
-
-    /// The average rate of a count of lost messages that has risen again and again, and the seconds since it began to;
-    /// nil if it has risen only once, or is over.
-    func rateOfBursts(in counter: Timeline<Int>) -> (rate: Double, window: Seconds)? {
-        guard let loss = counter.recentLoss,
-            loss.count > 2 * Balance.tolerance, loss.duration >= patience, continues(loss)
-        else { return nil }
-        return (loss.perSecond, min(Balance.span, loss.end - loss.start))
-    }
 }
 
 extension Timeline<Int> {

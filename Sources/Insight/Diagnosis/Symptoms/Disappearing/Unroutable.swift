@@ -40,6 +40,8 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     let mayBeIntended: Bool
     var libraries: [ClientLibrary] = []
     var lostCount = 0
+    /// The seconds since the last message was unroutable, if the loss is not going on.
+    var pause: Seconds?
     /// The bindings with whose removal the loss began, and how many messages have been unroutable since.
     var origin: (bindings: [BindingInfo], messages: Int)?
 
@@ -54,6 +56,8 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         let window: Seconds
         /// The exchanges that receive messages, starting with the one that fails to route the most.
         let suspects: [Suspect]
+        /// See ``Unroutable/pause``.
+        let pause: Seconds?
 
         /// The part of ``rate`` that is dropped on purpose.
         var intendedRate: Double { suspects.filter(\.isOptional).reduce(0) { $0 + $1.unroutedRate } }
@@ -64,6 +68,29 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         var worstSuspect: Suspect? {
             let minUnroutedRate = Unroutable.blamedShare * (rate - intendedRate)
             return requiredSuspects.first { $0.unroutedRate >= minUnroutedRate }
+        }
+    }
+
+    /// How a count of unroutable messages has risen in the last ten minutes: steadily, in bursts, or only earlier.
+    private struct Rise {
+        /// The seconds that show it.
+        let window: Seconds
+        var isSteady = true
+        var continues = true
+        var sinceLastGrowth: Seconds = 0
+
+        init?(_ counter: Timeline<Int>, _ facts: Facts) {
+            if let steady = facts.steadyRate(of: counter, slack: { _ in toleratedMessages }) {
+                window = steady.window
+                return
+            }
+            guard let course = counter.recentLoss, course.count > toleratedMessages else { return nil }
+            window = min(Balance.span, course.end - course.start)
+            isSteady = false
+            // A single burst may have come before its binding, as when an application starts.
+            continues =
+                course.count > 2 * toleratedMessages && course.duration >= facts.patience && facts.continues(course)
+            sinceLastGrowth = course.pause
         }
     }
 
@@ -84,16 +111,23 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     private static func detections(in vhost: Observations.Tracked<VhostInfo>, _ facts: Facts) -> [Detection] {
         let name = vhost.info.name
         let counter = vhost.history.map(\.unroutable)
-        let steadyRise = facts.steadyRate(of: counter, slack: { _ in toleratedMessages })
-        guard let (rate, window) = steadyRise ?? facts.rateOfBursts(in: counter) else { return [] }
+        guard let rise = Rise(counter, facts) else { return [] }
+        let window = rise.window
         let allExchanges = facts.observed.exchanges.values.filter { $0.info.vhost.exact == name.exact }
         let exchanges = allExchanges.filter { ($0.history.last?.published ?? 0) > 0 }
         // Without the exchanges' counters, a loss cannot be told from events that are dropped on purpose.
         if exchanges.isEmpty, allExchanges.contains(where: { isOptional($0.info, facts) }) { return [] }
         guard isReadyToReport(on: exchanges, over: window, facts) else { return [] }
+        // A check that began after the last burst cannot tell which exchange had it.
+        let witnesses = exchanges.filter { rise.isSteady || $0.history.span > rise.sinceLastGrowth }
+        let mayBeReplies =
+            facts.observed.traits.has(.countsRepliesAsDropped) && exchanges.contains(where: \.isLeakingDefault)
+        let mayBeHarmless = mayBeReplies || (witnesses.isEmpty && exchanges.contains { isOptional($0.info, facts) })
+        if !rise.continues, mayBeHarmless { return [] }
         let loss = Loss(
-            vhost: vhost, counter: counter, rate: rate, window: window,
-            suspects: suspects(among: exchanges, over: window, facts))
+            vhost: vhost, counter: counter, rate: counter.rate(over: window), window: window,
+            suspects: suspects(among: witnesses, over: window, facts),
+            pause: rise.continues ? nil : rise.sinceLastGrowth)
         guard showsInVhost(loss, exchanges: exchanges, facts) || showsInExchange(loss, facts) else { return [] }
         return attribute(loss, facts)
     }
@@ -192,8 +226,9 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
             hasBindings: hasBindings,
             mayBeIntended: isForSubscribers && origin == nil, origin: origin)
         cause.libraries = facts.libraries(of: cause.clients)
+        cause.pause = loss.pause
         // The vhost's counter may include the messages of other exchanges.
-        let ownShare = min(1, perSecond / loss.rate)
+        let ownShare = perSecond >= loss.rate ? 1 : max(0, perSecond) / loss.rate
         cause.lostCount = Int(ownShare * Double(loss.counter.change(over: Balance.span)))
         let boundQueues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
             BrokerObject.queue($0.destinationID)
@@ -205,8 +240,9 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         let lasted = loss.counter.risingFor(atRate: loss.rate, minGap: toleratedPause)
         let isSilentLoss = !cause.isReturned && !cause.mayBeIntended
         let subject = exchange.map { BrokerObject.exchange($0.id) } ?? BrokerObject(.vhost, name)
+        let ongoingSeverity: Problem.Severity = isSilentLoss ? .critical : .warning
         return cause.detection(
-            isSilentLoss ? .critical : .warning, subject,
+            loss.pause == nil ? ongoingSeverity : .info, subject,
             with: unboundQueues + starvedQueues + queuesCutOff(from: name, for: lasted, facts), lasted: lasted,
             chart: (.unroutable, loss.counter))
     }
@@ -304,6 +340,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
 
     var summary: String {
         let from = clients.isEmpty ? "" : " from \(clients.map(\.name).distinctNames.listed)"
+        if let pause { return "\(lostCount.counting("message"))\(from) \(how), the last \(pause.asAge) ago" }
         let verb = isReturned ? "returns" : "drops"
         if let origin {
             let queues = origin.bindings.map(\.destination).distinctNames
@@ -341,6 +378,9 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
 }
 
 extension Observations.Tracked<ExchangeInfo> {
+    /// Whether this is the default exchange, and it has routed fewer messages than it received.
+    fileprivate var isLeakingDefault: Bool { info.name.isEmpty && unrouted.last ?? 0 > 0 }
+
     /// Rises with each message that the exchange routes to no queue. Unless the broker counts those, it falls when a
     /// message is routed to several queues, which can hide a loss.
     fileprivate var unrouted: Timeline<Int> {
