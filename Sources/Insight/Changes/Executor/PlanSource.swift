@@ -28,7 +28,18 @@ package struct PlanSource: Sendable {
     /// Reads queues with their statistics and their latest counts, in the order of `ids`. Those that do not exist are
     /// left out. With `countsUnacked`, the last check also makes sure that an empty queue has no unacknowledged messages.
     func queues(_ ids: [QueueID], countsUnacked: Bool = false) async throws(EndpointError) -> [QueueInfo] {
-        var queues = try await withStatistics(ids)
+        try await withLatestCounts(try await withStatistics(ids), countsUnacked: countsUnacked)
+    }
+
+    /// Like ``queues(_:countsUnacked:)`` for all queues of a vhost, including those whose names no URL can contain.
+    func queues(inVhost vhost: String) async throws(EndpointError) -> [QueueInfo] {
+        let queues = try await endpoint.everyQueue(vhost: vhost, withStatistics: true)
+        return try await withLatestCounts(queues, countsUnacked: false)
+    }
+
+    private func withLatestCounts(_ queues: [QueueInfo], countsUnacked: Bool) async throws(EndpointError) -> [QueueInfo]
+    {
+        var queues = queues
         let broker = try await endpoint.capabilities()
         guard broker.has(.delayedStatistics) else { return queues }
         try await updateCounts(of: &queues)

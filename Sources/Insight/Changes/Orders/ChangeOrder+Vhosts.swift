@@ -65,7 +65,7 @@ extension BlastRadius {
         let connectionCount = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
         // Definitions leave out exclusive queues, so list the queues instead if the user has permission to.
         let queues =
-            vhost.info.isClosed ? nil : try await source.queues(try await endpoint.everyQueue(vhost: name).map(\.id))
+            vhost.info.isClosed ? nil : try await source.queues(inVhost: name)
         let queueCount = queues?.count ?? definitions.queues?.count ?? 0
         let exchangeCount = (definitions.exchanges ?? []).count { !$0.isReserved }
         let settingCount = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)

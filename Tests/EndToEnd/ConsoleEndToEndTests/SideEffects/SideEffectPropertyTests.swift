@@ -114,6 +114,7 @@ private struct TopologyRun {
         let connections = try await topology.build(on: broker, through: endpoint)
         try await compare()
         for step in Step.allCases.shuffled(using: &rng) {
+            history.append("step \(step)")
             try await take(step)
             try await compare()
         }
