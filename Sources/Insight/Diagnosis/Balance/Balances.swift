@@ -89,7 +89,11 @@ struct Balances {
         }
         let ttl = members.filter(\.deadLetterFate.isLost).compactMap(\.ttl).min()
         let since = members.map(\.countedSince).max() ?? 0
-        guard let balance = Balance(histories, timing: facts.timing, since: since, ttl: ttl) else {
+        guard
+            let balance = Balance(
+                histories, timing: facts.timing, since: since, ttl: ttl, wasLosing: members.contains(where: \.wasLosing)
+            )
+        else {
             for id in group.sources { uncounted[id] = .brief }
             return
         }
@@ -123,8 +127,12 @@ struct BalanceMemory: Sendable {
     fileprivate private(set) var routes: [QueueID: Route] = [:]
     fileprivate private(set) var losses: [QueueLoss] = []
 
+    /// The members of each group whose loss was going on.
+    fileprivate private(set) var losingQueues: Set<QueueID> = []
+
     mutating func update(_ facts: Facts) {
         losses = facts.balances.losses
+        losingQueues = Set(losses.filter(\.continues).flatMap(\.members))
         let ids = Set(routes.keys).union(facts.balances.routes.keys)
         for id in ids {
             let seenAt = facts.balances.routes[id] == nil ? routes[id]?.seenAt ?? 0 : facts.now
@@ -153,6 +161,8 @@ extension QueueFacts {
         return facts.routing?.routesAllDeadLetters(of: id, rules) == true
     }
 
+    fileprivate var wasLosing: Bool { facts.balanceMemory.losingQueues.contains(id) }
+
     /// The time from which the queue's figures can be compared with each other.
     var countedSince: Seconds {
         max(history.end - countedFor, facts.now - facts.stableFor + facts.lag, configuredSince)
@@ -169,7 +179,9 @@ extension QueueFacts {
 
     /// A balance of some figures of this queue alone; nil if they cannot be added up.
     func balance(of figures: Balances.Figures) -> Balance? {
-        obstacle == nil ? Balance([samples(figures)], timing: facts.timing, since: countedSince, ttl: ttl) : nil
+        obstacle == nil
+            ? Balance([samples(figures)], timing: facts.timing, since: countedSince, ttl: ttl, wasLosing: wasLosing)
+            : nil
     }
 
     fileprivate func samples(_ figures: Balances.Figures) -> [Balance.Sample] {

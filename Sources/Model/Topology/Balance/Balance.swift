@@ -73,7 +73,10 @@ package struct Balance: Sendable {
     ///   - histories: The samples of each queue, the oldest first.
     ///   - since: Earlier samples are ignored.
     ///   - ttl: The seconds after which the queues drop a message. A backlog of that age that vanishes was not purged.
-    package init?(_ histories: [[Sample]], timing: Timing, since: Double = -.infinity, ttl: Double? = nil) {
+    ///   - wasLosing: Whether the last balance showed a loss. Half as much is then enough, so that it does not flap.
+    package init?(
+        _ histories: [[Sample]], timing: Timing, since: Double = -.infinity, ttl: Double? = nil, wasLosing: Bool = false
+    ) {
         guard var readings = Readings(histories, since: since, timing: timing, maxCount: Self.maxReadings),
             readings.count > timing.readings
         else { return nil }
@@ -89,16 +92,18 @@ package struct Balance: Sendable {
         let times = Array(readings.times.suffix(level.count))
         let course = Loss(times: times, differences: level, delay: times[0] - readings.times[0])
         missing = course?.count ?? 0
-        loss = course.flatMap { Self.exceedsTiming($0, level, readings, timing) ? $0 : nil }
+        loss = course.flatMap { Self.exceedsTiming($0, level, readings, timing, weight: wasLosing ? 2 : 1) ? $0 : nil }
 
         let noise = Self.tolerance + Int(Self.lagMargin * timing.lag * readings.busiestRate(in: 0..<readings.count))
         hasSurplus = Self.smallestFall(in: readings, window: timing.readings) > noise
     }
 
     /// Whether more messages are missing than the timing of the readings can explain. `level` has the difference for
-    /// each window.
-    private static func exceedsTiming(_ course: Loss, _ level: [Int], _ readings: Readings, _ timing: Timing) -> Bool {
-        let excess = Double(course.count - tolerance)
+    /// each window, and each missing message counts `weight` times.
+    private static func exceedsTiming(
+        _ course: Loss, _ level: [Int], _ readings: Readings, _ timing: Timing, weight: Double
+    ) -> Bool {
+        let excess = weight * Double(course.count - tolerance)
         // Timing can shift the difference once or twice, but cannot make it grow again and again.
         let keepsGrowing = course.isGradual(over: Double(timing.readings) * timing.lag)
         if keepsGrowing, excess > drift(in: readings, timing) { return true }
