@@ -147,6 +147,18 @@ struct LossTests {
         #expect(watch.verdict.notes.map(\.problem.summary) == ["120 messages matched no binding, the last 3m ago"])
     }
 
+    @Test("a purge of a dead-letter queue is no loss, however busy its source is", arguments: [1, 3, 5, 8, 12, 30])
+    func purgedDeadLetters(acksPerSecond: Int) throws {
+        let watch = try Watch(minutes: 6) {
+            let kept = $0.time % 200
+            $0.consumed("orders", Self.toDeadLetters, acked: acksPerSecond * $0.time, rejected: $0.time)
+            $0.queue("orders.dlq", ready: kept, unread: -kept)
+            $0.exchange("dead", to: ["orders.dlq"])
+        }
+        #expect(watch.raised.allSatisfy { $0 == "warning dead-letters-arriving orders.dlq" })
+        #expect(watch.verdict.balance?.totals?.lost == 0)
+    }
+
     @Test("unroutable messages that come in bursts stay visible between them")
     func unroutableBursts() throws {
         let watch = try Watch(minutes: 8) {

@@ -47,7 +47,9 @@ extension QueueFacts {
         if let limit = approachedLimit { return .overflowed(limit) }
         let mayHaveBeenFull = rules.maxBytes != nil && record.bytesPerMessage == nil
         if role == .delay || (hasBacklogReachedTTL && !mayHaveBeenFull) { return .expired }
-        return areCounted ? reasonByElimination : nil
+        // The nodes' counters cannot tell whether messages that went missing all at once were purged.
+        let isRepeated = undelivered?.loss?.duration ?? 0 > facts.comparableTime
+        return areCounted && isRepeated ? reasonByElimination : nil
     }
 
     /// Whether the queue can drop messages although no sample has shown it full, or its messages old.

@@ -21,21 +21,25 @@ package struct QueueGroup: Sendable {
     package static func all(from sources: [QueueID], targets: (QueueID) -> [QueueID]?) -> (
         groups: [QueueGroup], uncounted: [QueueID]
     ) {
-        var groups: [QueueGroup] = []
+        // Each group is kept under the last source that has joined it.
+        var groups: [QueueID: QueueGroup] = [:]
+        var keysByQueue: [QueueID: QueueID] = [:]
         var uncounted: [QueueID] = []
         for source in sources {
             guard var group = QueueGroup(source, targets: targets) else {
                 uncounted.append(source)
                 continue
             }
-            for other in groups.filter(group.overlaps) {
-                groups.removeAll { $0.sources == other.sources }
-                group.sources = (group.sources + other.sources).sorted()
+            let overlapping = Set(group.queues.compactMap { keysByQueue[$0] })
+            for other in overlapping.compactMap({ groups.removeValue(forKey: $0) }) {
+                group.sources += other.sources
                 group.targets.formUnion(other.targets)
             }
-            groups.append(group)
+            for queue in group.sources + group.targets { keysByQueue[queue] = source }
+            groups[source] = group
         }
-        return (groups, uncounted)
+        for key in groups.keys { groups[key]?.sources.sort() }
+        return (groups.values.sorted { $0.sources[0] < $1.sources[0] }, uncounted)
     }
 
     private init?(_ source: QueueID, targets targetsOf: (QueueID) -> [QueueID]?) {
@@ -45,11 +49,6 @@ package struct QueueGroup: Sendable {
             guard let next = targetsOf(queue) else { return nil }
             for target in next where targets.insert(target).inserted { pending.append(target) }
         }
-    }
-
-    private func overlaps(_ other: QueueGroup) -> Bool {
-        !targets.isDisjoint(with: other.targets) || sources.contains(where: other.targets.contains)
-            || other.sources.contains(where: targets.contains)
     }
 }
 

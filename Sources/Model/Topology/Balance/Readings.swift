@@ -2,6 +2,8 @@
 struct Readings {
     /// A sample stands for the times that are at most this share of the interval between two readings away.
     private static let reach = 0.75
+    /// A purge removes more than this many times what consumers take between two readings.
+    private static let consumerMargin = 1.5
     /// A backlog that vanishes this often, each time within `shortStay` seconds, is expiring rather than being purged.
     private static let routine = (count: 3, shortStay: 60.0)
     /// With a TTL below this many seconds, a backlog that is older than the readings may have reached it.
@@ -106,17 +108,22 @@ struct Readings {
         return total
     }
 
-    private func vanished(at index: Int) -> Int { (owed[index] - held[index]) - (owed[index - 1] - held[index - 1]) }
+    private func vanished(at index: Int) -> Int { vanished(from: index - 1, to: index) }
 
-    /// Whether a backlog has mostly gone since the previous reading, and consumers have not taken it.
+    private func vanished(from start: Int, to end: Int) -> Int { (owed[end] - held[end]) - (owed[start] - held[start]) }
+
+    /// Whether a backlog has gone at once since the previous reading, and consumers have not taken it.
     private func hasBacklogVanished(at index: Int) -> Bool {
         let fall = held[index - 1] - held[index]
-        let takenAround = left[min(index + 1, count - 1)] - left[max(index - 2, 0)]
-        let arrivals = entered[index] - entered[index - 1]
-        // Dead letters may wait beside the purged queue, so the sum need not fall far if the fall stands out.
+        guard fall > Balance.tolerance, fall > entered[index] - entered[index - 1] else { return false }
+        // The depth may show late what consumers have taken, or early.
+        let around = max(index - 2, 0)...min(index + 1, count - 1)
+        let mostTaken = around.dropFirst().map { left[$0] - left[$0 - 1] }.max() ?? 0
+        let exceedsConsumers = Double(fall) > Self.consumerMargin * Double(mostTaken)
+        let staysMissing = 2 * min(vanished(at: index), vanished(from: around.lowerBound, to: around.upperBound)) > fall
+        // Other messages may wait beside the purged ones, so the sum need not fall far if the fall stands out.
         let isAbrupt = held[index] < fall || 2 * fall > vanishedAround(index)
-        return fall > Balance.tolerance && fall > arrivals && 2 * takenAround < fall && 2 * vanished(at: index) > fall
-            && isAbrupt
+        return exceedsConsumers && staysMissing && isAbrupt
     }
 
     /// How many messages have vanished at a reading, and at the two before and after it.
