@@ -80,6 +80,17 @@ struct BalanceTests {
         #expect(missedSeeds.count <= 30, "\(missedSeeds)")
     }
 
+    @Test("a count of acks that falls behind for two minutes, and then catches up, is no loss")
+    func lateCounter() {
+        let samples = history { second in
+            let behind = (300..<420).contains(second) ? (second - 300) / 5 : 0
+            return (entered: second * 5 / 4, left: second * 5 / 4 - behind, held: second % 40 == 0 ? 9 : 0)
+        }
+        for count in 6...samples.count {
+            #expect(Balance([Array(samples.prefix(count))], timing: Self.timing)?.loss == nil, "\(count)")
+        }
+    }
+
     @Test("dead letters that arrive are not lost, but those that their queue drops are")
     func deadLetters() throws {
         let source = history { (entered: 4 * $0, left: 3 * $0, held: 0) }

@@ -154,11 +154,12 @@ struct QueueLoss: Sendable {
     /// The sum that shows the loss, in whole sentences.
     var evidence: [String] {
         let others = members.filter { $0 != queue }.map(\.name)
-        let scope = others.isEmpty ? "it" : "it and \(others.listed)"
+        let scope = others.isEmpty ? "it" : ([queue.name] + others).listed
+        let pause = now - lastGrewAt
         return [
             "In \(balance.period.asAge), \(balance.entered.counting("message")) were published to \(scope), and "
                 + "\(balance.left.grouped) were finished. At least \(count.grouped) of the rest are in no queue.",
-            "The loss was last seen to grow \((now - lastGrewAt).asAge) ago.",
+            pause < 1 ? "The loss is still growing." : "The loss last grew \(pause.asAge) ago.",
         ]
     }
 }

@@ -52,6 +52,9 @@ package struct Balance: Sendable {
     private static let lagMargin = 1.25
     /// The share of one lag's traffic by which a difference can drift.
     private static let driftShare = 0.75
+    /// A rise counts as a loss once it has stayed for this many lags. An overloaded broker can fall behind with one
+    /// counter, and then catch up.
+    private static let lastingLags = 3.0
     /// Consumers may hold this share of the traffic without ever being seen to.
     private static let unseenShare = 0.0025
 
@@ -103,7 +106,8 @@ package struct Balance: Sendable {
     private static func exceedsTiming(
         _ course: Loss, _ level: [Int], _ readings: Readings, _ timing: Timing, weight: Double
     ) -> Bool {
-        let excess = weight * Double(course.count - tolerance)
+        let lastingCount = course.count(lastingFor: lastingLags * timing.lag)
+        let excess = weight * Double(lastingCount - tolerance)
         // Timing can shift the difference once or twice, but cannot make it grow again and again.
         let keepsGrowing = course.isGradual(over: Double(timing.readings) * timing.lag)
         if keepsGrowing, excess > drift(in: readings, timing) { return true }

@@ -59,6 +59,11 @@ package struct Loss: Sendable {
         return Double((rises.last?.count ?? 0) - first.count) / duration
     }
 
+    /// The messages that have been missing for at least `seconds`.
+    func count(lastingFor seconds: Double) -> Int {
+        pause >= seconds ? count : rises.last { end - $0.time >= seconds }?.count ?? 0
+    }
+
     /// Whether it has grown for at least `seconds`, and no single rise makes up much of it.
     func isGradual(over seconds: Double) -> Bool {
         let counts = rises.map(\.count)
