@@ -31,8 +31,10 @@ package struct Muting {
 
     /// Whether the configuration mutes a problem, so that it cannot be unmuted from the console.
     package func isConfigured(_ problem: Problem) -> Bool {
-        Self.kindsMutedForLossyQueues.contains(problem.kind)
-            && lossyQueues.contains { $0.matches(problem.subject.name) }
+        guard Self.kindsMutedForLossyQueues.contains(problem.kind) else { return false }
+        // A loss in an unknown queue belongs to the broker, and lists the queues that it may be in.
+        let queues = problem.subject == .broker ? problem.objects.filter { $0.type == .queue } : [problem.subject]
+        return queues.contains { queue in lossyQueues.contains { $0.matches(queue.name) } }
     }
 
     /// The verdict on the problems of a vhost, or of all vhosts, with the muted problems listed separately.

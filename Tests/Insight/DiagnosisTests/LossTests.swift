@@ -170,4 +170,52 @@ struct LossTests {
         #expect(watch.raised == ["critical unroutable shop"] && watch.alarms == watch.raised)
         #expect(watch.verdict.balance?.rows.map(\.count) == [40])
     }
+
+    private func counting(_ drops: [DropCause: Int], in scene: inout Scene) {
+        var counters = NodeCounters()
+        counters.drops = drops
+        scene.readings.append(.nodeCounters([counters]))
+    }
+
+    @Test("the drops of a queue whose dead-letter exchange does not exist are reported once")
+    func missingDeadLetterExchange() throws {
+        let watch = try Watch(minutes: 4) {
+            $0.consumed("orders", ["x-dead-letter-exchange": "nope"], acked: 3 * $0.time, rejected: $0.time)
+            counting([.rejected: $0.time], in: &$0)
+        }
+        #expect(watch.raised == ["critical dead-letters-lost orders"])
+        #expect(watch.verdict.balance?.rows.map(\.place.name) == ["orders"])
+    }
+
+    @Test("a repair does not turn a queue's loss into one of an unknown queue")
+    func repairWithNodeCounts() throws {
+        var watch = try Watch(minutes: 4) {
+            $0.consumed("orders", acked: 3 * $0.time, rejected: $0.time)
+            counting([.rejected: $0.time], in: &$0)
+        }
+        for _ in 0..<60 {
+            try watch.pass(10) {
+                rejecting(&$0, kept: $0.time - 240)
+                counting([.rejected: 240], in: &$0)
+            }
+            #expect(watch.verdict.balance?.rows.allSatisfy { $0.place.name == "orders" } == true)
+        }
+        #expect(!watch.raised.contains("warning messages-disappear broker"))
+    }
+
+    @Test("drops in an unknown queue list the uncounted queues that can have them, and become a note when they stop")
+    func unplacedEarlier() throws {
+        func build(_ scene: inout Scene) throws {
+            for (name, settings) in [("events", ["x-max-length": 500] as Fields), ("jobs", [:])] {
+                scene.queue(name, settings, unread: 5 * scene.time)
+                try scene.link("\(name) reader", of: name, credit: 10, delivered: 4 * scene.time)
+            }
+            counting([.overflowed: min(scene.time, 240)], in: &scene)
+        }
+        var watch = try Watch(minutes: 4, build)
+        #expect(watch.verdict.alarms.map { $0.problem.objects.map(\.name) } == [["broker", "events"]])
+        try watch.pass(120, build)
+        #expect(watch.alarms.isEmpty && watch.verdict.balance?.rows.map(\.count) == [240])
+        #expect(watch.verdict.notes.map(\.problem.kind) == [.messagesDisappear])
+    }
 }

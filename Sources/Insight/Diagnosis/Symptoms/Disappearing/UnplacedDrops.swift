@@ -8,25 +8,33 @@ struct UnplacedDrops: Cause, LossOutsideBalances {
     private let cause: DropCause
     private let perSecond: Double
     let lostCount: Int
+    /// The seconds since the last drop, if the loss is not going on.
+    private let pause: Seconds?
 
-    /// A ``Problem/Kind/messagesDisappear`` of the broker for the cause with the most drops; nil if there is none.
+    /// A ``Problem/Kind/messagesDisappear`` of the broker for the cause with the most drops; nil if there is none. Its
+    /// objects are the queues that are not counted, and could have dropped the messages.
     static func detection(_ facts: Facts) -> Detection? {
+        let key = Problem.Key(kind: .messagesDisappear, subject: .broker)
         let candidates = DropCause.allCases.compactMap { cause -> (drops: UnplacedDrops, loss: Loss)? in
             // The balance of a queue takes a while to show the same loss.
             guard let loss = facts.observed.nodeCounts?.drops[cause]?.recentLoss, loss.duration >= facts.periods.trend,
-                loss.count > 2 * Balance.tolerance, facts.continues(loss),
+                loss.count > 2 * Balance.tolerance, facts.continues(loss) || facts.open[key] != nil,
                 !facts.queues.contains(where: { $0.accounts(for: cause) })
             else { return nil }
-            return (Self(cause: cause, perSecond: loss.perSecond, lostCount: loss.count), loss)
+            let pause = facts.continues(loss) ? nil : loss.pause
+            return (Self(cause: cause, perSecond: loss.perSecond, lostCount: loss.count, pause: pause), loss)
         }
-        guard let (drops, loss) = candidates.max(by: { $0.loss.count < $1.loss.count }) else { return nil }
+        let ongoing = candidates.filter { $0.drops.pause == nil }
+        guard let (drops, loss) = (ongoing.isEmpty ? candidates : ongoing).max(by: { $0.loss.count < $1.loss.count })
+        else { return nil }
         let publishRate = facts.observed.vhosts.values.reduce(0) {
             $0 + $1.history.map(\.published).rate(over: Balance.span)
         }
         let isDeliberate = drops.cause == .rejected && drops.perSecond < QueueLoss.deliberateShare * publishRate
+        let suspects = facts.balances.uncounted.keys.sorted().compactMap(facts.queue).filter { $0.canDrop(drops.cause) }
         return Detection(
-            key: Problem.Key(kind: .messagesDisappear, subject: .broker), severity: isDeliberate ? .info : .warning,
-            objects: [.broker], cause: drops, lasted: facts.now - loss.start, chart: nil)
+            key: key, severity: isDeliberate || drops.pause != nil ? .info : .warning,
+            objects: [.broker] + suspects.map(\.object), cause: drops, lasted: facts.now - loss.start, chart: nil)
     }
 
     var how: String {
@@ -39,12 +47,16 @@ struct UnplacedDrops: Cause, LossOutsideBalances {
     }
 
     var size: Double { perSecond }
-    var summary: String { "\(perSecond.messagesPerSecond) are lost in an unknown queue: \(how)" }
+
+    var summary: String {
+        guard let pause else { return "\(perSecond.messagesPerSecond) are lost in an unknown queue: \(how)" }
+        return "an unknown queue lost \(lostCount.counting("message")), the last \(pause.asAge) ago: \(how)"
+    }
 
     var evidence: [String] {
         [
             "The nodes have counted \(lostCount.counting("message")) that a queue without a dead-letter exchange dropped.",
-            "They do not say which queue, and no queue that could be added up lacks them.",
+            "They do not say which queue, and the messages are not missing from any queue that Warren can count.",
         ]
     }
 
@@ -57,10 +69,28 @@ struct UnplacedDrops: Cause, LossOutsideBalances {
 }
 
 extension QueueFacts {
+    /// Whether the nodes count its dead letters as dropped. They also do if its dead-letter exchange does not exist.
+    private var lacksDeadLetterExchange: Bool {
+        if case .missingExchange = deadLetterFate { true } else { rules.deadLetterExchange == nil }
+    }
+
+    /// Whether its settings allow the queue to drop messages in this way.
+    fileprivate func canDrop(_ cause: DropCause) -> Bool {
+        guard record.type != .stream, lacksDeadLetterExchange else { return false }
+        return switch cause {
+        case .expired, .rejected: true
+        case .overflowed: rules.limitsLength
+        case .deliveryLimit: rules.deliveryLimit != nil
+        }
+    }
+
     /// Whether the queue is known to drop messages in this way, or is meant to.
     fileprivate func accounts(for cause: DropCause) -> Bool {
-        guard rules.deadLetterExchange == nil else { return false }
-        let isLosing = departures?.loss != nil || facts.balances.losses.contains { $0.queue == id }
+        let loss = facts.balances.losses.first { $0.queue == id }
+        // Its current settings say nothing about what it dropped before a repair.
+        if loss?.isRepaired == true { return true }
+        guard lacksDeadLetterExchange else { return false }
+        let isLosing = departures?.loss != nil || loss != nil
         let isTemporary = record.isExclusive || record.isAutoDelete
         let mayDropOnPurpose = role == .buffer || keepsLatestValue || isTemporary
         return switch cause {
