@@ -156,7 +156,16 @@ struct NodeCountsTests {
         var watch = try Watch(minutes: 2) { $0.readings = [.nodeCounters([NodeCounters(refused: $0.time)])] }
         #expect(watch.alarms == ["warning missing-exchange broker"])
         try watch.pass(60) { $0.readings = [.nodeCounters([NodeCounters(refused: 120)])] }
-        #expect(watch.alarms.isEmpty)
+        #expect(watch.alarms.isEmpty && watch.verdict.balance?.rows.map(\.count) == [120])
+        #expect(watch.verdict.notes.map(\.problem.summary) == ["120 messages reached no exchange, the last 50s ago"])
+    }
+
+    @Test("publishes that reach no exchange in bursts stay one alarm between them")
+    func bursts() throws {
+        let watch = try Watch(minutes: 8) {
+            $0.readings = [.nodeCounters([NodeCounters(refused: 10 * ($0.time / 100))])]
+        }
+        #expect(watch.raised == ["warning missing-exchange broker"] && watch.alarms == watch.raised)
     }
 
     // MARK: Cost

@@ -19,17 +19,23 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
     /// The time over which `perSecond` is averaged.
     let period: Seconds
     let lostCount: Int
+    /// The seconds since the last such publish, if the loss is not going on.
+    let pause: Seconds?
 
     static func find(in facts: Facts) -> [Detection] {
-        guard let (counter, rate, window) = steadyRise(facts), !hasTransactions(facts) else { return [] }
-        let lasted = counter.risingFor(atRate: rate, minGap: facts.periods.recent)
-        let cause = Self(perSecond: rate, period: window, lostCount: counter.change(over: Seconds(KeptCounters.span)))
-        return [cause.detection(.warning, .broker, lasted: lasted, chart: (.refusals, counter))]
+        guard let (counter, rise) = rise(facts), !hasTransactions(facts) else { return [] }
+        let rate = counter.rate(over: rise.window)
+        let lasted = rise.isSteady ? counter.risingFor(atRate: rate, minGap: facts.periods.recent) : rise.window
+        let cause = Self(
+            perSecond: rate, period: rise.window, lostCount: counter.change(over: Seconds(KeptCounters.span)),
+            pause: rise.continues ? nil : rise.sinceLastGrowth)
+        let severity: Problem.Severity = rise.continues ? .warning : .info
+        return [cause.detection(severity, .broker, lasted: lasted, chart: (.refusals, counter))]
     }
 
     /// The gap for a broker that shows signs of this problem, but whose counters cannot prove it.
     static func gap(_ facts: Facts) -> Gap? {
-        if steadyRise(facts) != nil {
+        if rise(facts)?.rise.continues == true {
             guard hasTransactions(facts) else { return nil }
             return .publishesUnaccounted(
                 reason: "some do not, but they may belong to transactions that are rolled back")
@@ -44,9 +50,9 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
             ? .publishesUnaccounted(reason: "channels keep closing, and were observed too briefly to tell why") : nil
     }
 
-    private static func steadyRise(_ facts: Facts) -> (counter: Timeline<Int>, rate: Double, window: Seconds)? {
+    private static func rise(_ facts: Facts) -> (counter: Timeline<Int>, rise: CounterRise)? {
         guard let counter = facts.observed.nodeCounts?.withoutExchange else { return nil }
-        return facts.steadyRate(of: counter, slack: { _ in toleratedMessages }).map { (counter, $0.rate, $0.window) }
+        return CounterRise(counter, tolerating: toleratedMessages, facts).map { (counter, $0) }
     }
 
     /// Whether a client uses transactions. RabbitMQ counts a publish that is rolled back as received too.
@@ -66,7 +72,11 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
 
     var how: String { "reached no exchange" }
     var size: Double { perSecond }
-    var summary: String { "publishes reach no exchange and are refused, \(perSecond.perSecond) (\(period.asAverage))" }
+
+    var summary: String {
+        if let pause { return "\(lostCount.counting("message")) \(how), the last \(pause.asAge) ago" }
+        return "publishes reach no exchange and are refused, \(perSecond.perSecond) (\(period.asAverage))"
+    }
 
     var evidence: [String] {
         [

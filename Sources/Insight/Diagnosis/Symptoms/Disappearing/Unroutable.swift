@@ -71,29 +71,6 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         }
     }
 
-    /// How a count of unroutable messages has risen in the last ten minutes: steadily, in bursts, or only earlier.
-    private struct Rise {
-        /// The seconds that show it.
-        let window: Seconds
-        var isSteady = true
-        var continues = true
-        var sinceLastGrowth: Seconds = 0
-
-        init?(_ counter: Timeline<Int>, _ facts: Facts) {
-            if let steady = facts.steadyRate(of: counter, slack: { _ in toleratedMessages }) {
-                window = steady.window
-                return
-            }
-            guard let course = counter.recentLoss, course.count > toleratedMessages else { return nil }
-            window = min(Balance.span, course.end - course.start)
-            isSteady = false
-            // A single burst may have come before its binding, as when an application starts.
-            continues =
-                course.count > 2 * toleratedMessages && course.duration >= facts.patience && facts.continues(course)
-            sinceLastGrowth = course.pause
-        }
-    }
-
     /// An exchange that receives messages, and how many of them per second it does not route.
     private struct Suspect {
         let exchange: Exchange
@@ -111,7 +88,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     private static func detections(in vhost: Observations.Tracked<VhostInfo>, _ facts: Facts) -> [Detection] {
         let name = vhost.info.name
         let counter = vhost.history.map(\.unroutable)
-        guard let rise = Rise(counter, facts) else { return [] }
+        guard let rise = CounterRise(counter, tolerating: toleratedMessages, facts) else { return [] }
         let window = rise.window
         let allExchanges = facts.observed.exchanges.values.filter { $0.info.vhost.exact == name.exact }
         let exchanges = allExchanges.filter { ($0.history.last?.published ?? 0) > 0 }
