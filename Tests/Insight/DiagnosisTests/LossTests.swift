@@ -218,4 +218,38 @@ struct LossTests {
         #expect(watch.alarms.isEmpty && watch.verdict.balance?.rows.map(\.count) == [240])
         #expect(watch.verdict.notes.map(\.problem.kind) == [.messagesDisappear])
     }
+
+    @Test("messages that are published and purged between two readings are not lost dead letters")
+    func purgedUnseen() throws {
+        let watch = try Watch(minutes: 5) {
+            $0.queue("orders", Self.toDeadLetters, unread: $0.time < 100 ? 0 : 1_000)
+            $0.queue("orders.dlq")
+            $0.exchange("dead", to: ["orders.dlq"])
+        }
+        #expect(watch.raised.isEmpty && watch.verdict.balance?.totals?.lost == 0)
+    }
+
+    @Test("messages that leave unread are lost dead letters only if they can have expired", arguments: [false, true])
+    func unreadDeadLetters(hasTTL: Bool) throws {
+        let watch = try Watch(minutes: 4) {
+            var settings = Self.toDeadLetters
+            if hasTTL { settings["x-message-ttl"] = 1_000 }
+            $0.queue("orders", settings, unread: $0.time)
+            $0.queue("orders.dlq")
+            $0.exchange("dead", to: ["orders.dlq"])
+        }
+        #expect(watch.alarms == (hasTTL ? ["critical dead-letters-lost orders"] : []))
+        #expect(watch.verdict.balance?.uncountedQueues == (hasTTL ? 0 : 1))
+    }
+
+    @Test("messages that expire in a queue of Symfony Messenger are lost, although it copies those that it rejects")
+    func expiryBesideCopies() throws {
+        let watch = try Watch(minutes: 4) {
+            let gets = JSONValue.integer(2 * $0.time)
+            let counts: Fields = ["publish": .integer(3 * $0.time), "get": gets, "deliver_get": gets, "ack": gets]
+            $0.queue("messages", ["x-message-ttl": 5_000], more: ["message_stats": .object(counts)])
+            $0.exchange("delays")
+        }
+        #expect(watch.alarms == ["critical messages-expire messages"])
+    }
 }

@@ -58,6 +58,11 @@ extension QueueFacts {
         return rules.refusesWhenFull || (deadLetterFate.isLost && (rules.limitsLength || rules.messageTTL != nil))
     }
 
+    /// Whether its settings or a lasting backlog suggest that messages expire or overflow before they are delivered.
+    var isLikelyToDeadLetterUnread: Bool {
+        role == .delay || approachedLimit != nil || hasBacklogReachedTTL || ready.duration { $0 > 0 } >= facts.patience
+    }
+
     /// The limit that a sample of the last ten minutes has come close to.
     private var approachedLimit: QueueLimit? {
         let peak = history.values(from: Balance.span).map { $0.ready + $0.keptBack }.max() ?? 0

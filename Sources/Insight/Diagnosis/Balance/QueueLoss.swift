@@ -24,6 +24,8 @@ struct QueueLoss: Sendable {
             default: nil
             }
         }
+
+        var isRejection: Bool { if case .rejected = self { true } else { false } }
     }
 
     /// What the difference in a balance means.
@@ -61,13 +63,17 @@ struct QueueLoss: Sendable {
         guard let course = balance.loss else { return .whole }
         let (queue, reason) = LossReason.find(among: members, in: group)
         if queue.dropsOnPurpose(for: reason) { return .intended }
-        if reason == .unknown {
+        if queue.mayBeHarmless(course, reason: reason) {
             // Messages that were published and purged between two readings leave no other trace.
             guard course.duration > queue.facts.comparableTime else { return .intended }
-            guard queue.isLossCredible(course) else { return .doubtful }
+            let isExpected = reason != .unknown && queue.isLikelyToDeadLetterUnread
+            guard isExpected || queue.isLossCredible(course) else { return .doubtful }
         }
-        guard let copies = members.lazy.compactMap(FrameworkCopies.init).first, reason.limit == nil else {
-            return .lost(QueueLoss(course, of: balance, in: queue, reason: reason, members: group.queues))
+        // A framework copies only the messages that were delivered to it.
+        let copies = members.lazy.compactMap(FrameworkCopies.init).first
+        let unread = copies?.queue.undelivered?.loss
+        guard let copies, reason.limit == nil, reason.isRejection || unread == nil else {
+            return .lost(QueueLoss(unread ?? course, of: balance, in: queue, reason: reason, members: group.queues))
         }
         guard let share = copies.missingShare, let rejections = copies.queue.rejections?.loss else { return .intended }
         let loss = QueueLoss(
@@ -189,8 +195,15 @@ extension Timeline<Int> {
 
 extension QueueFacts {
     fileprivate func dropsOnPurpose(for reason: QueueLoss.Reason) -> Bool {
-        if case .rejected = reason, !keepsLatestValue { return false }
+        if reason.isRejection, !keepsLatestValue { return false }
         return role == .buffer || keepsLatestValue
+    }
+
+    /// Whether a purge, or a client that the broker does not count, would leave the same traces as this loss.
+    fileprivate func mayBeHarmless(_ loss: Loss, reason: QueueLoss.Reason) -> Bool {
+        guard case .notDeadLettered = reason else { return reason == .unknown }
+        func showsLoss(_ part: Balance?) -> Bool { 2 * (part?.missing ?? 0) >= loss.count }
+        return !showsLoss(rejections) || showsLoss(undelivered)
     }
 
     /// Whether an unexplained difference is a loss, and not the work of a client that the broker does not count. Such a
