@@ -252,4 +252,13 @@ struct LossTests {
         }
         #expect(watch.alarms == ["critical messages-expire messages"])
     }
+
+    @Test("messages that expired long ago do not explain a loss")
+    func oldExpiry() throws {
+        let watch = try Watch(minutes: 4) {
+            $0.consumed("codes", ready: 20, unacked: 1, acked: $0.time, unread: $0.time)
+            counting([.expired: 500], in: &$0)
+        }
+        #expect(watch.raised == ["warning messages-disappear codes"])
+    }
 }

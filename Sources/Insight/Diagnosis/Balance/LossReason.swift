@@ -90,12 +90,19 @@ extension QueueFacts {
         return Double(largestBacklog) >= Self.minBacklogShare * publishedWithinTTL
     }
 
-    /// The only way in which the queue can drop undelivered messages and of which the nodes have counted any.
+    /// The only way in which the queue can drop undelivered messages that the nodes' counters do not rule out.
     private var reasonByElimination: QueueLoss.Reason? {
-        guard let drops = facts.observed.nodeCounts?.totalDrops, rules.deadLetterExchange == nil, !rules.refusesWhenFull
+        guard let counts = facts.observed.nodeCounts, let loss = undelivered?.loss, rules.deadLetterExchange == nil,
+            !rules.refusesWhenFull
         else { return nil }
-        let mayExpire = drops[.expired, default: 0] > 0
-        guard let limit = lengthLimit, drops[.overflowed, default: 0] > 0 else { return mayExpire ? .expired : nil }
+        func isPossible(_ cause: DropCause) -> Bool {
+            guard counts.totalDrops[cause, default: 0] > 0, let drops = counts.drops[cause] else { return false }
+            // A total may be weeks old, so it must also rise once there has been time for that.
+            let hadTimeToRise = drops.span > loss.maxExpectedPause + facts.comparableTime
+            return !hadTimeToRise || drops.change(over: Balance.span) > 0
+        }
+        let mayExpire = isPossible(.expired)
+        guard let limit = lengthLimit, isPossible(.overflowed) else { return mayExpire ? .expired : nil }
         return mayExpire ? nil : .overflowed(limit)
     }
 

@@ -72,8 +72,11 @@ package struct Loss: Sendable {
     }
 
     /// Whether it is still going on: it has not paused for clearly longer than before, or for less than `minPause`.
-    package func continues(minPause: Double) -> Bool {
+    package func continues(minPause: Double) -> Bool { pause <= max(minPause, maxExpectedPause) }
+
+    /// The seconds within which it grows again if it keeps its rhythm.
+    package var maxExpectedPause: Double {
         let longestPause = zip(rises, rises.dropFirst()).map { $1.time - $0.time }.max() ?? 0
-        return pause <= max(minPause, Self.pauseMargin * longestPause)
+        return Self.pauseMargin * longestPause
     }
 }
