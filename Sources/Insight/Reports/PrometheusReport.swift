@@ -58,8 +58,10 @@ package struct PrometheusReport {
                 figures.map { ([("figure", $0)], $1) })
             add("warren_balance_period_seconds", "The time that the balance covers.", [([], totals.seconds)])
         }
-        let losses = balance.rows.uniqued(on: \.place).map { row -> Series in
-            ([("object", row.place.type.rawValue), ("vhost", row.place.vhost), ("name", row.place.name)], row.count)
+        let countsByPlace = Dictionary(balance.rows.map { ($0.place, $0.count) }, uniquingKeysWith: &+)
+        let losses = balance.rows.map(\.place).uniqued().map { place -> Series in
+            let labels = [("object", place.type.rawValue), ("vhost", place.vhost), ("name", place.name)]
+            return (labels, countsByPlace[place, default: 0])
         }
         add(
             "warren_balance_lost_messages", "The recently lost messages of each queue or exchange that has any.", losses

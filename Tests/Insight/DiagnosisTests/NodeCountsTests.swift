@@ -158,6 +158,7 @@ struct NodeCountsTests {
         try watch.pass(60) { $0.readings = [.nodeCounters([NodeCounters(refused: 120)])] }
         #expect(watch.alarms.isEmpty && watch.verdict.balance?.rows.map(\.count) == [120])
         #expect(watch.verdict.notes.map(\.problem.summary) == ["120 messages reached no exchange, the last 50s ago"])
+        #expect(watch.verdict.balance?.totals == nil, "no queue was counted")
     }
 
     @Test("publishes that reach no exchange in bursts stay one alarm between them")

@@ -17,7 +17,7 @@ package struct BalanceSheet: Hashable, Sendable, Codable {
         /// The whole seconds that the longest of its balances covers.
         package var seconds = 0
 
-        /// By how many messages the queues have grown; negative if they have shrunk.
+        /// The rest: by how many messages the queues have grown, plus any difference that is too small to prove a loss.
         package var waiting: Int { published &- finished &- removed &- lost }
 
         fileprivate static func + (left: Totals, right: Totals) -> Totals {
@@ -63,10 +63,17 @@ package struct BalanceSheet: Hashable, Sendable, Codable {
     package init() {}
 
     /// The sum of all queues that could be counted; nil if there was none.
-    package var totals: Totals? { totalsByVhost.isEmpty ? nil : totalsByVhost.values.reduce(Totals(), +) }
+    package var totals: Totals? {
+        let sum = totalsByVhost.values.reduce(Totals(), +)
+        // Only the balance of a queue has a period. Other losses alone make no sum.
+        return sum.seconds > 0 ? sum : nil
+    }
 
     /// How many queues could not be counted. ``Verdict/notChecked`` says why.
     package var uncountedQueues: Int { uncountedByVhost.values.reduce(0, &+) }
+
+    /// Whether there is no sum, no loss, and no queue that could not be counted.
+    package var isBlank: Bool { totals == nil && rows.isEmpty && uncountedQueues == 0 }
 
     /// The part that concerns one vhost; the whole sheet for nil.
     package func narrowed(to vhost: String?) -> BalanceSheet {

@@ -21,7 +21,7 @@ struct BalanceView {
 
     /// Nil if there is no room, or nothing to count.
     init?(_ state: any PanelContext) {
-        guard let sheet = state.verdict.balance, sheet.totals != nil || sheet.uncountedQueues > 0,
+        guard let sheet = state.verdict.balance, !sheet.isBlank,
             state.panelSize.rows >= Self.minPanelRows
         else { return nil }
         self.sheet = sheet
@@ -36,15 +36,17 @@ struct BalanceView {
 
     func draw(_ canvas: inout Canvas) {
         let hidden = sheet.rows.count - losses.count
-        let notes = [hidden > 0 ? "\(hidden.grouped) smaller losses not shown" : nil, sheet.uncountedText].compactMap {
-            $0
-        }
+        let hiddenText = "\(hidden.grouped) smaller \(hidden == 1 ? "loss" : "losses") not shown"
+        let notes = [hidden > 0 ? hiddenText : nil, sheet.uncountedText].compactMap { $0 }
         let box = TitledBox(
             sheet.totals.map { "Messages of the last \($0.period)" } ?? "Messages",
             note: notes.isEmpty ? nil : notes.joined(separator: ", "))
         canvas.draw(box, in: Rect(canvas.size).top(rows)) { inside in
-            guard let totals = sheet.totals else { return inside.putEmpty("Not counted yet.") }
-            inside.put(state.phrases(of: totals, fitting: inside.size.columns), row: 0)
+            if let totals = sheet.totals {
+                inside.put(state.phrases(of: totals, fitting: inside.size.columns), row: 0)
+            } else {
+                inside.put("No queue could be counted.", .dim, column: 0, row: 0)
+            }
             drawLosses(&inside)
         }
     }

@@ -86,7 +86,10 @@ struct MessagesBox: BoxView {
 
     /// What has become of the recent messages.
     private func balance(fitting columns: Int) -> [Phrase] {
-        guard let totals = state.verdict.balance?.totals else { return [("losses not counted", .dim)] }
+        let sheet = state.verdict.balance
+        guard let totals = sheet?.totals else {
+            return [(sheet?.isBlank == true ? "no losses seen" : "losses not counted", .dim)]
+        }
         return state.phrases(of: totals, fitting: columns, after: [("last \(totals.period)", .dim)])
     }
 
