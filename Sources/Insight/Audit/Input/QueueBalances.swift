@@ -50,7 +50,8 @@ struct QueueBalances: Sendable {
         }
         if let samples {
             let counter = Counter(snapshot, measured: measured, rules: rules, policies: policies)
-            try await balances.addUp(suspects.map(\.id), counter, samples)
+            let uncounted = try await balances.addUp(suspects.map(\.id), counter, samples)
+            if isAffordable { balances.uncountedQueues = uncounted }
         }
         // Nacks that no full queue explains must come from one that has room again.
         let refusedChannels = snapshot.channels.filter { snapshot.answers.refusedChannels.contains($0.name) }
@@ -60,17 +61,18 @@ struct QueueBalances: Sendable {
         return balances
     }
 
+    /// Returns the number of suspects that could not be added up.
     private mutating func addUp(_ suspects: [QueueID], _ counter: Counter, _ samples: any Surveying)
-        async throws(EndpointError)
+        async throws(EndpointError) -> Int
     {
         let countable = suspects.filter(counter.isCounted)
         var pasts = try await Self.pasts(of: countable, samples)
         let departures = pasts.compactMapValues { counter.balance(of: [$0], ttl: nil) }
-        uncountedQueues += suspects.count - departures.count
+        var uncounted = suspects.count - departures.count
 
         let sources = countable.filter { departures[$0]?.loss != nil }
         let (groups, unfollowed) = QueueGroup.all(from: sources, targets: counter.targets)
-        uncountedQueues += unfollowed.count
+        uncounted += unfollowed.count
         let unreadTargets = groups.flatMap(\.targets).filter { pasts[$0] == nil }
         pasts.merge(try await Self.pasts(of: unreadTargets, samples)) { first, _ in first }
         for (id, past) in pasts where counter.rules[id]?.wasRefusing(past) == true { fullQueues.insert(id) }
@@ -79,7 +81,7 @@ struct QueueBalances: Sendable {
             let histories = group.queues.compactMap { pasts[$0] }
             let ttl = group.queues.compactMap { counter.rules[$0]?.ttlUntilLoss }.min()
             guard histories.count == group.queues.count, let balance = counter.balance(of: histories, ttl: ttl) else {
-                uncountedQueues += group.sources.count
+                uncounted += group.sources.count
                 continue
             }
             // Messages that were published and purged between two samples go missing all at once.
@@ -88,6 +90,7 @@ struct QueueBalances: Sendable {
             else { continue }
             losses[source] = (loss.count, group.sources)
         }
+        return uncounted
     }
 
     /// The samples of these queues. Only a queue that no longer exists is left out.
