@@ -145,4 +145,15 @@ struct BalanceTests {
         #expect(groups.map { $0.queues.map(\.name) } == [["a", "b", "dead", "retry"], ["c"]])
         #expect(uncounted == [id("d")])
     }
+
+    @Test("a source that reaches two groups joins them, however many sources they have")
+    func largeGroups() {
+        func id(_ name: String) -> QueueID { QueueID(vhost: "/", name: name) }
+        var routes = ["bridge": ["dead-0", "dead-1"], "late": ["dead-1"]]
+        let names = (0..<2_000).map { "source-\($0)" }
+        for (index, name) in names.enumerated() { routes[name] = ["dead-\(index % 2)"] }
+        let sources = (names + ["bridge", "late"]).map(id)
+        let groups = QueueGroup.all(from: sources) { routes[$0.name, default: []].map(id) }.groups
+        #expect(groups.map(\.sources) == [sources.sorted()] && groups.map(\.targets.count) == [2])
+    }
 }

@@ -22,7 +22,11 @@ struct FrameworkCopies {
         else { return nil }
         self.queue = queue
         framework = profile.name
-        let share = Self.uncopiedShare(around: queue, retried: exchange.history.map(\.published))
+        let vhost = queue.id.vhost.exact
+        let share =
+            queue.facts.uncopiedShares[vhost]
+            ?? Self.uncopiedShare(around: queue, retried: exchange.history.map(\.published))
+        queue.facts.uncopiedShares[vhost] = share
         missingShare = share > Self.tolerance ? share : nil
     }
 

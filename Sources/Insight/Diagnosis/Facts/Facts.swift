@@ -186,6 +186,9 @@ final class Facts {
             Purpose.retryExchange.matches($0.info.name) || Purpose.resultsMarker.matches($0.info.name)
         }, by: \.info.vhost.exact)
 
+    /// What ``FrameworkCopies`` has already worked out for each virtual host.
+    var uncopiedShares: [ExactName: Double] = [:]
+
     // MARK: Clients
 
     /// The requests about individual clients, vhosts and nodes that the rules need, including those not yet due.

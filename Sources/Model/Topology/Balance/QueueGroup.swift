@@ -21,7 +21,7 @@ package struct QueueGroup: Sendable {
     package static func all(from sources: [QueueID], targets: (QueueID) -> [QueueID]?) -> (
         groups: [QueueGroup], uncounted: [QueueID]
     ) {
-        // Each group is kept under the last source that has joined it.
+        // Each group is kept under one of its sources.
         var groups: [QueueID: QueueGroup] = [:]
         var keysByQueue: [QueueID: QueueID] = [:]
         var uncounted: [QueueID] = []
@@ -30,16 +30,24 @@ package struct QueueGroup: Sendable {
                 uncounted.append(source)
                 continue
             }
+            // The largest group takes in the others, so that a queue rarely gets a new key.
             let overlapping = Set(group.queues.compactMap { keysByQueue[$0] })
-            for other in overlapping.compactMap({ groups.removeValue(forKey: $0) }) {
-                group.sources += other.sources
-                group.targets.formUnion(other.targets)
+            let key = overlapping.max { groups[$0]?.size ?? 0 < groups[$1]?.size ?? 0 } ?? source
+            for other in overlapping.subtracting([key]).compactMap({ groups.removeValue(forKey: $0) }) {
+                group.merge(other)
             }
-            for queue in group.sources + group.targets { keysByQueue[queue] = source }
-            groups[source] = group
+            for queue in group.sources + group.targets { keysByQueue[queue] = key }
+            if overlapping.isEmpty { groups[key] = group } else { groups[key]?.merge(group) }
         }
         for key in groups.keys { groups[key]?.sources.sort() }
         return (groups.values.sorted { $0.sources[0] < $1.sources[0] }, uncounted)
+    }
+
+    private var size: Int { sources.count + targets.count }
+
+    private mutating func merge(_ other: QueueGroup) {
+        sources += other.sources
+        targets.formUnion(other.targets)
     }
 
     private init?(_ source: QueueID, targets targetsOf: (QueueID) -> [QueueID]?) {
