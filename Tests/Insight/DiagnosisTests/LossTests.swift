@@ -53,8 +53,8 @@ struct LossTests {
         var watch = try Watch(minutes: 8, build)
         #expect(watch.raised == ["critical dead-letters-lost orders"] && watch.alarms == watch.raised)
         try watch.pass(180, build)
-        #expect(
-            watch.alarms.isEmpty && watch.verdict.notes.first?.problem.summary.hasPrefix("lost 80 messages") == true)
+        #expect(watch.alarms.isEmpty)
+        #expect(watch.verdict.notes.first?.problem.summary.hasPrefix("lost 80 messages, the last") == true)
     }
 
     @Test("a loss becomes a note as soon as its queue gets a dead-letter queue, and stays in the balance")
@@ -260,5 +260,13 @@ struct LossTests {
             counting([.expired: 500], in: &$0)
         }
         #expect(watch.raised == ["warning messages-disappear codes"])
+    }
+
+    @Test("a full dead-letter queue is not expected to have consumers")
+    func fullDeadLetterQueue() throws {
+        let watch = try Watch(minutes: 4) { rejecting(&$0, into: ["x-max-length": 20], kept: min($0.time, 20)) }
+        let cause = try #require(watch.verdict.alarms.first?.problem.cause)
+        #expect(!cause.evidence.contains("Nothing is being delivered."))
+        #expect(cause.remedies.first == Remedy("Fix the cause of the dead letters, or raise the limit."))
     }
 }

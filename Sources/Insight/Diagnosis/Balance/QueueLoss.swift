@@ -154,7 +154,7 @@ struct QueueLoss: Sendable {
 
     /// The summary of a loss that is over; nil while it continues.
     var pastSummary: String? {
-        continues ? nil : "lost \(count.counting("message")) until \((now - lastGrewAt).asAge) ago: \(how)"
+        continues ? nil : "lost \(count.counting("message")), the last \((now - lastGrewAt).asAge) ago: \(how)"
     }
 
     /// The sum that shows the loss, in whole sentences.

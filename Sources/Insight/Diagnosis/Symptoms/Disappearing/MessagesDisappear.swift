@@ -35,9 +35,12 @@ struct MessagesDisappear: ProblemRule {
     }
 
     var evidence: [String] {
-        let settings = suspects.isEmpty ? "" : "meet \(suspects.listed), "
+        guard !suspects.isEmpty else {
+            return loss.evidence + ["They may have an expiration of their own, or be purged again and again."]
+        }
         return loss.evidence + [
-            "They may \(settings)have an expiration of their own, or be purged again and again."
+            "They may have been dropped by \(suspects.joined(separator: " or ")).",
+            "They may also have an expiration of their own, or be purged again and again.",
         ]
     }
 

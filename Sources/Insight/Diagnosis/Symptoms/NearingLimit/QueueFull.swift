@@ -17,12 +17,14 @@ struct QueueFull: ProblemRule {
     let refuses: Bool
     let fate: DeadLetterFate
     let head: QueueHead
-    /// The deliveries per second; nil if deliveries are not counted.
+    /// The deliveries per second; nil if deliveries are not counted, or none are expected.
     let outPerSecond: Double?
     /// Nil if the overflow is dead-lettered, or no balance shows it.
     let loss: QueueLoss?
     /// Whether the queue is full at the moment, and not only in bursts.
     let isFull: Bool
+    /// Whether it only stores dead letters, so that it is not meant to have consumers.
+    let storesDeadLetters: Bool
     private(set) var publishers = RefusedPublishers()
 
     /// Finds the queues that lose messages at their limit, and those that are overflowing or have stayed full. Buffers
@@ -57,7 +59,8 @@ struct QueueFull: ProblemRule {
         fate = loss?.fate ?? queue.deadLetterFate
         head = queue.head
         isFull = queue.reachedLimit != nil
-        outPerSecond = queue.isCounted ? queue.delivered.rate(over: queue.facts.patience) : nil
+        storesDeadLetters = queue.role == .deadLetters && !queue.hasConsumers
+        outPerSecond = queue.isCounted && !storesDeadLetters ? queue.delivered.rate(over: queue.facts.patience) : nil
         if refuses, perSecond != nil, queue.role != .deadLetters {
             publishers = RefusedPublishers(in: queue.id.vhost, queue.facts)
         }
@@ -139,10 +142,16 @@ struct QueueFull: ProblemRule {
 
     var remedies: [Remedy] {
         guard !keepsLatest else { return [Remedy("Raise the limit if every message matters.")] }
+        let advice =
+            if storesDeadLetters {
+                "Fix the cause of the dead letters, or raise the limit."
+            } else if outPerSecond == 0 {
+                "Get its consumers working, or raise the limit."
+            } else {
+                "Add consumers, or raise the limit."
+            }
         return [
-            Remedy(
-                outPerSecond == 0
-                    ? "Get its consumers working, or raise the limit." : "Add consumers, or raise the limit."),
+            Remedy(advice),
             Remedy(.move, "Move messages to another queue to make room."),
             refuses ? .setting(\.nack, in: publishers.libraries) : fate.remedy,
             Remedy(.purge, "If its messages are not needed, purge the queue. That deletes all ready ones."),
