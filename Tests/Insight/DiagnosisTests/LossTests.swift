@@ -267,6 +267,6 @@ struct LossTests {
         let watch = try Watch(minutes: 4) { rejecting(&$0, into: ["x-max-length": 20], kept: min($0.time, 20)) }
         let cause = try #require(watch.verdict.alarms.first?.problem.cause)
         #expect(!cause.evidence.contains("Nothing is being delivered."))
-        #expect(cause.remedies.first == Remedy("Fix the cause of the dead letters, or raise the limit."))
+        #expect(cause.remedies.first?.text == "Fix the cause of the dead letters, or raise the limit.")
     }
 }

@@ -5,6 +5,8 @@ import WarrenTopology
 /// The nodes count messages that their queues drop, and no queue that Warren can add up accounts for them. That happens
 /// in a queue with clients of other protocols, in one of very many, or if the loss is tiny beside the queue's traffic.
 struct UnplacedDrops: Cause, LossOutsideBalances {
+    static let key = Problem.Key(kind: .messagesDisappear, subject: .broker)
+
     private let cause: DropCause
     private let perSecond: Double
     let lostCount: Int
@@ -14,11 +16,10 @@ struct UnplacedDrops: Cause, LossOutsideBalances {
     /// A ``Problem/Kind/messagesDisappear`` of the broker for the cause with the most drops; nil if there is none. Its
     /// objects are the queues that are not counted, and could have dropped the messages.
     static func detection(_ facts: Facts) -> Detection? {
-        let key = Problem.Key(kind: .messagesDisappear, subject: .broker)
         let candidates = DropCause.allCases.compactMap { cause -> (drops: UnplacedDrops, loss: Loss)? in
             // The balance of a queue takes a while to show the same loss.
             guard let loss = facts.observed.nodeCounts?.drops[cause]?.recentLoss, loss.duration >= facts.periods.trend,
-                loss.count > 2 * Balance.tolerance, facts.continues(loss) || facts.open[key] != nil,
+                loss.count > 2 * Balance.tolerance, facts.continues(loss) || facts.isOpen(key.kind, key.subject),
                 !facts.queues.contains(where: { $0.accounts(for: cause) })
             else { return nil }
             let pause = facts.continues(loss) ? nil : loss.pause
