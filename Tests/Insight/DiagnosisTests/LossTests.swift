@@ -238,7 +238,8 @@ struct LossTests {
             $0.queue("orders.dlq")
             $0.exchange("dead", to: ["orders.dlq"])
         }
-        #expect(watch.alarms == (hasTTL ? ["critical dead-letters-lost orders"] : []))
+        #expect(
+            watch.alarms == (hasTTL ? ["critical dead-letters-lost orders", "warning messages-expire orders"] : []))
         #expect(watch.verdict.balance?.uncountedQueues == (hasTTL ? 0 : 1))
     }
 

@@ -156,8 +156,8 @@ private let consumers: [Situation] = [
     Situation("slow consumers have filled their queue", "critical slow-consumers mail", saying: "they take 8.0 of 20/s")
     {
         $0.consumed(
-            "mail", ["x-max-length": 3_000], ready: min(3_000, $1 * 12), unacked: 10, acked: $1 * 8,
-            unread: max(0, $1 * 12 - 3_000))
+            "mail", ["x-max-length": 2_400], ready: min(2_400, $1 * 12), unacked: 10, acked: $1 * 8,
+            unread: max(0, $1 * 12 - 2_400))
     },
     Situation("a burst is worked off") {
         $0.consumed("mail", ready: $1 < 60 ? $1 * 50 : max(0, 3_600 - $1 * 10), unacked: 10, acked: $1 * 10)
