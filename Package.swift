@@ -98,7 +98,10 @@ let insight: [Target] = [
         flags: small),
     module(
         "Insight/Recording",
-        ["Basics", "Cluster", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX", "CWarrenZlib"],
+        [
+            "Basics", "Cluster", "Config", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX",
+            "CWarrenZlib",
+        ],
         flags: small),
     module(
         "Insight/Changes",

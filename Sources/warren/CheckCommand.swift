@@ -8,6 +8,7 @@ import WarrenDiagnosis
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenRemote
 import WarrenReports
 
@@ -22,7 +23,8 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
         discussion: """
             This command is read-only. It prints what the console shows under "Needs attention". \
             \(EndpointOptions.defaultAddressHelp) Problems that you have muted in the console are listed as \
-            muted, and do not count.
+            muted, and do not count. It starts from what the last run knew of this broker, so a warning keeps its start \
+            time, and ends only once it has been absent for 15 seconds.
 
             Exit codes: 1 if a problem reaches the --fail-on level. Otherwise 77 if missing rights hide the alarms or \
             some queues, and 69 if failed requests, disabled statistics or --timeout do. \
@@ -49,12 +51,8 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
 
     @Option(help: FailOn.help) var failOn = FailOn.warning
 
-    @Option(
-        help: ArgumentHelp(
-            "How long messages may wait in some queues, such as 'payments.*=30s'. Can be repeated.",
-            valueName: "queues=time"),
-        transform: Self.parseMaxWait)
-    var maxWait: [MaxWait] = []
+    @OptionGroup var limits: WaitOptions
+    @OptionGroup var history: HistoryOptions
 
     @OptionGroup(title: "Restarting a node") var gate: GateOptions
 
@@ -67,16 +65,6 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
     var readings: String?
 
     @OptionGroup var logging: LogOptions
-
-    private static func parseMaxWait(_ text: String) throws -> MaxWait {
-        guard let sign = text.lastIndex(of: "="), sign > text.startIndex else {
-            throw ValidationError("name the queues and their limit, such as 'payments.*=30s' or '*=5m'")
-        }
-        guard let limit = MaxWait(pattern: String(text[..<sign]), limit: text[sign...].dropFirst()) else {
-            throw ValidationError(MaxWait.expected)
-        }
-        return limit
-    }
 
     func validate() throws {
         for (option, value) in [("--for", time), ("--timeout", timeout), ("--wait", gate.wait ?? 0)]
@@ -112,13 +100,7 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
         if format != .nagios { try failIfNeeded(after: check) }
     }
 
-    /// The broker's label in Prometheus metrics: its context, or else the first of its addresses in sorted order. It
-    /// comes from the command line alone, so that it is the same whether or not the broker can be reached.
-    private var brokerLabel: String {
-        if let context = remote.context { return context }
-        guard let firstAddress = (remote.addresses + addresses).min() else { return "localhost" }
-        return Self.withoutLogin(firstAddress)
-    }
+    private var brokerLabel: String { remote.brokerLabel(adding: addresses) }
 
     /// Prints the result in the chosen format.
     /// - Throws: For Nagios, which has its own exit codes, any exit code other than 0.
@@ -147,13 +129,6 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
     }
 
     private func printLines(_ lines: [String]) { print(lines.map(\.visible).joined(separator: "\n")) }
-
-    /// Removes the user and the password from an address: "http://ops:secret@mq" becomes "http://mq".
-    private static func withoutLogin(_ address: String) -> String {
-        // The match begins at the last `//`, or at the start if there is none, and ends at the last `@`. Only the
-        // captured `//` is kept.
-        address.replacing(/(^|\/\/)(?!.*\/\/).*@/) { match in match.1 }
-    }
 
     /// The Nagios report for a check that failed with an error; nil if the command line does not ask for that format.
     ///
@@ -214,16 +189,18 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
         let readingsFile = try readings.map { try FileHandle(forWritingTo: URL(filePath: $0)) }
         let progress = ProgressLine()
         defer { progress.end() }
-        let log = ActionLog.standard(environment: ProcessInfo.processInfo.environment)
-        let mutes = try PreferencesFile(beside: log).load().mutes?[target.name]
-        var options = DiagnosisOptions()
-        options.patience = target.context?.patience ?? options.patience
-        options.maxWaits = maxWait + (target.context?.maxWaits ?? [])
+        let mutes = try PreferencesFile(beside: .standard).load().mutes?[target.name]
+        let history = history.history(of: target)
+        // Nagios may take standard error for the first line of the result.
+        let writer = history.map { HistoryWriter($0) { [format] in if format != .nagios { Main.warn($0) } } }
+        defer { writer?.close() }
+        var options = target.diagnosisOptions.recalling(history)
+        options.maxWaits = limits.maxWait + options.maxWaits
         if let readingsFile { options.observer = { Self.write($0, to: readingsFile) } }
         do {
             return try await Check.observe(
                 target.endpoints, vhost: target.vhost, options: options, for: .seconds(time),
-                timeout: .seconds(timeout),
+                timeout: .seconds(timeout), history: writer,
                 progress: { if progress.redraws { progress.show($0) } },
                 muting: { state in Muting(mutes, lossyQueues: target.context?.lossyQueues ?? [], state) })
         } catch EndpointError.notFound(let what) {

@@ -19,17 +19,21 @@ struct ConsoleSession {
 
     func run() async throws {
         guard Screen.isAvailable else {
-            if display.record != nil {
-                throw Failure("--record requires a terminal; without one, use 'warren record'", .usage)
+            if display.recording.file != nil {
+                throw Failure("--record requires a terminal; without one, use 'warren watch --record'", .usage)
             }
             print(try await snapshot(at: Self.snapshotSize, panel: .queues).text)
             return
+        }
+        if display.recording.file == StandardStream.name {
+            throw Failure(
+                "--record cannot use standard output, which is the screen; use 'warren watch --record -'", .usage)
         }
         let environment = ProcessInfo.processInfo.environment
         let log = ActionLog.standard(environment: environment)
         var contexts = KnownContexts(display)
         let firstBroker = contexts.add(first: broker)
-        let recordingWriter = try display.record.map { try RecordingWriter.create($0) }
+        let recordingWriter = try display.recording.file.map { try RecordingWriter.create($0) }
         try await Self.onScreen { [contexts] in
             var options = ConsoleOptions(actionLog: log)
             options.otherBrokers = { other throws(EndpointError) in try await other.definitions() }

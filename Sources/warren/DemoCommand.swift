@@ -27,7 +27,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
             """)
     static let helpPage = HelpPage(
         examples: ["warren demo": "a small shop on three nodes, with a tour"],
-        unusedOptions: ["--faults", "--ephemeral"])
+        unusedOptions: ["--faults", "--ephemeral", "--no-history"])
 
     @OptionGroup(title: "The broker") var broker: BrokerOptions
     @OptionGroup(title: "The broker") var login: LoginOptions
@@ -122,8 +122,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     /// Runs the demo's script (`DemoStory`), and counts the messages once all have had time to arrive. A signal cancels
     /// the script cleanly, so that the caller can remove the cluster's directory.
     private func runScript(on broker: ConsoleBroker, _ workload: DemoWorkload) async throws {
-        if display.record != nil {
-            throw Failure("--record requires a terminal; without one, use 'warren record'", .usage)
+        if display.recording.file != nil {
+            throw Failure("--record requires a terminal; without one, use 'warren watch --record'", .usage)
         }
         // The script's changes are not the user's, so they stay out of the user's action log.
         let directory = try TemporaryDirectory()

@@ -20,18 +20,16 @@ struct DisplayOptions: ParsableArguments {
     @Option(help: ArgumentHelp("A theme's name, or the path of a theme file.", valueName: "name"))
     var theme: String?
 
-    @Option(help: ArgumentHelp("Record the session for warren replay.", valueName: "file"), completion: .file())
-    var record: String?
+    @OptionGroup var recording: RecordOptions
 
     @Option(
         help: ArgumentHelp(
             "How long a consumer may hold a message; by default 60.", valueName: "seconds", visibility: .hidden))
     var patience: Double?
 
+    @OptionGroup var history: HistoryOptions
+
     func validate() throws {
-        if record == StandardStream.name {
-            throw ValidationError("--record cannot use standard output, which is the screen; use 'warren record -'")
-        }
         if let patience, !Context.patienceRange.contains(patience) {
             throw ValidationError("--patience: use 2 to 300 seconds")
         }
@@ -65,4 +63,13 @@ struct DisplayOptions: ParsableArguments {
     }
 
     var interval: Duration? { refresh.map { .milliseconds(Int($0 * 1000)) } }
+}
+
+/// `--record`. It is a group of its own, because `warren` takes its own options away from any subcommand that does not
+/// share their group.
+struct RecordOptions: ParsableArguments {
+    @Option(
+        name: .customLong("record"), help: ArgumentHelp("Record every refresh, for warren replay.", valueName: "file"),
+        completion: .file())
+    var file: String?
 }

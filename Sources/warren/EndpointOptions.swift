@@ -67,6 +67,16 @@ struct EndpointOptions: ParsableArguments {
     /// The vhost of `--vhost` or of the context, which is known even if the broker cannot be reached.
     var chosenVhost: String? { vhost ?? (try? loadContext(environment: ProcessInfo.processInfo.environment))?.vhost }
 
+    /// The broker's label in Prometheus metrics: its context, or else the first of its addresses in sorted order. It
+    /// comes from the command line alone, so that it is the same whether or not the broker can be reached.
+    func brokerLabel(adding words: [String]) -> String {
+        if let context { return context }
+        guard let address = (addresses + words).min() else { return "localhost" }
+        // Remove the user and the password. The match begins at the last `//`, or at the start if there is none, and ends
+        // at the last `@`. Only the captured `//` is kept.
+        return address.replacing(/(^|\/\/)(?!.*\/\/).*@/) { match in match.1 }
+    }
+
     /// The first given option that applies only to a remote broker; nil if there is none.
     var firstGivenOption: String? {
         let options = [
@@ -115,8 +125,8 @@ struct EndpointOptions: ParsableArguments {
     }
 
     /// The broker to connect to; nil if the options name none. This opens the broker's tunnel if it has one, and may
-    /// prompt for a login at the terminal.
-    func target() async throws -> RemoteTarget? {
+    /// prompt for a login at the terminal. With `rereadsPassword`, a refused password is read again from its source.
+    func target(rereadsPassword: Bool = false) async throws -> RemoteTarget? {
         guard namesBroker else { return nil }
         do {
             var plan = try await plan()
@@ -131,6 +141,9 @@ struct EndpointOptions: ParsableArguments {
             let (urls, acceptedLogin) = try await connector.find()
             plan.urls = urls
             plan.login = acceptedLogin
+            if rereadsPassword {
+                plan.passwordSource = login.passwordFile == nil ? plan.context?.password : login.source
+            }
             return try RemoteTarget(plan)
         } catch {
             throw Failure(connecting: error, to: context)
@@ -217,8 +230,12 @@ extension EndpointOptions {
 
     /// Connects to the broker, runs some work on it, and closes its endpoints afterwards. An `EndpointError` is
     /// rethrown as a ``Failure``. The options must name a broker, which ``adding(_:for:)`` ensures.
-    func withTarget<Value>(_ work: (RemoteTarget) async throws -> Value) async throws -> Value {
-        guard let target = try await target() else { preconditionFailure("adding(_:for:) names a broker") }
+    func withTarget<Value>(rereadsPassword: Bool = false, _ work: (RemoteTarget) async throws -> Value) async throws
+        -> Value
+    {
+        guard let target = try await target(rereadsPassword: rereadsPassword) else {
+            preconditionFailure("adding(_:for:) names a broker")
+        }
         let result = await Result { try await work(target) }
         for endpoint in target.endpoints { await endpoint.shutdown() }
         do {

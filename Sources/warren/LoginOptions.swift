@@ -16,6 +16,9 @@ struct LoginOptions: ParsableArguments {
         }
     }
 
+    /// `--password-file`, if it can be read more than once.
+    var source: PasswordSource? { passwordFile.flatMap { $0 == StandardStream.name ? nil : .file($0) } }
+
     /// The first line of `--password-file`.
     func password() throws -> String? {
         guard let passwordFile else { return nil }

@@ -19,8 +19,9 @@ extension RemoteTarget {
         settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
         settings.allowsCopies = context?.allowsCopies ?? true
         settings.queues.vhost = vhost
-        settings.diagnosis.patience = display.patience ?? context?.patience ?? settings.diagnosis.patience
-        settings.diagnosis.maxWaits = context?.maxWaits ?? []
+        settings.diagnosis = diagnosisOptions
+        if let patience = display.patience { settings.diagnosis.patience = patience }
+        settings.history = display.history.history(of: self)
         settings.amqpAddress = amqp.describe
         let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)
         // Drills may use only AMQP addresses that are proven to reach this same broker.

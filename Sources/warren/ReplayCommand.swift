@@ -1,21 +1,40 @@
 import ArgumentParser
+import Foundation
+import WarrenChanges
+import WarrenConfig
 import WarrenConsoleApp
+import WarrenManagementClient
 import WarrenManagementModel
 import WarrenRecording
 import WarrenReports
 import WarrenTerminal
 
-/// `warren replay`: the console on a recording, or its report.
+/// `warren replay`: the console on a recording, its report, or the report on a broker's history.
 struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     static let configuration = CommandConfiguration(
-        commandName: "replay", abstract: "Open the console on a recording, or report on it.",
-        usage: "warren replay [<options>] <file>")
+        commandName: "replay", abstract: "Open a recording, or report what has happened on a broker.",
+        usage: """
+            warren replay [<options>] <file>
+            warren replay [<options>] <address>
+            warren replay [<options>] --context <name>
+            """,
+        discussion: """
+            For a broker, it prints the report on the history that the console, 'warren watch' and 'warren check' have \
+            kept, by default on the last 12 hours. It does not contact the broker. To see the screens of that time, \
+            open the console and type :goto 03:10.
+            """)
     static let helpPage = HelpPage(
-        examples: ["warren replay night.jsonl.gz --report --since 02:00": "what happened after two in the morning"],
-        unusedOptions: ["--read-only", "--refresh", "--record"])
+        examples: [
+            "warren replay night.jsonl.gz": "play a recording",
+            "warren replay localhost --since 02:00": "what has happened after two in the morning",
+        ], unusedOptions: ["--read-only", "--refresh", "--record", "--no-history"])
 
-    @Argument(help: "A file written by 'warren record', --record or ctrl-w; - is standard input.", completion: .file())
-    var file: String
+    @Argument(
+        help: ArgumentHelp(
+            "A file written by --record or ctrl-w, - for standard input, or a broker's address.", valueName: "file"),
+        completion: .file())
+    var source: String?
+    @Option(help: ArgumentHelp("Report on the history of this context.", valueName: "name")) var context: String?
     @Flag(help: "Print the incident as Markdown. The default without a terminal.") var report = false
     @Option(
         help: ArgumentHelp("Begin the report at this time of day, such as 14:02 or 14:02:10.", valueName: "time"),
@@ -31,12 +50,44 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
         return seconds
     }
 
+    func validate() throws {
+        if (source == nil) == (context == nil) {
+            throw ValidationError("specify one of FILE, ADDRESS and --context NAME")
+        }
+    }
+
     func run() async throws {
+        guard let source else { return try printReport(onFirstOf: [context].compactMap { $0 }) }
+        let isAddress = Operands.isAddress(source) && !FileManager.default.fileExists(atPath: source)
+        guard isAddress else { return try await replay(source) }
+        let urls = try Failure.reading("ADDRESS") {
+            try BrokerAddress(source, allowsInsecure: true).urls.map(EndpointURL.init)
+        }
+        try printReport(onFirstOf: urls.map(\.address))
+    }
+
+    /// Prints the report on the first of these brokers that has a history.
+    private func printReport(onFirstOf names: [String]) throws {
+        let histories = names.map { BrokerHistory(of: $0, in: ActionLog.standard.directory) }
+        guard let history = histories.first(where: \.exists) else {
+            throw Failure(
+                "there is no history of \(names.joined(separator: " or ")); the console, 'warren watch' and 'warren check' "
+                    + "keep one under the address or the context that they were given", .usage)
+        }
+        let clock = LocalClock(offset: try display.settings().utcOffset)
+        do throws(RecordingError) {
+            print(try history.report(on: clock, since: since, until: until, now: Date().timeIntervalSince1970))
+        } catch {
+            throw Failure(error.description, .usage)
+        }
+    }
+
+    private func replay(_ file: String) async throws {
         // A screen is available only if standard input is the terminal, which cannot supply a recording.
         if file == StandardStream.name, Screen.isAvailable {
             throw Failure("standard input is the terminal; name a file, or send a recording through a pipe", .usage)
         }
-        if display.record != nil { throw Failure("--record is for a broker, not for a replay", .usage) }
+        if display.recording.file != nil { throw Failure("--record is for a broker, not for a replay", .usage) }
         let settings = try display.settings()
         let recording = try await ConsoleSession.beforeScreen(isEphemeral: false) {
             let path = try StandardStream.path(toRead: file)

@@ -120,6 +120,7 @@ extension EndpointOptions {
             settings.diagnosis.maxWaits = target.context?.maxWaits ?? []
             settings.queues.vhost = target.vhost
             settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)
+            settings.history = defaultDisplay.history.history(of: target)
             let session = ConsoleSession(
                 broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: defaultDisplay)
             let snapshot = try await session.snapshot(at: size, panel: panel, diagnoses: diagnoses)

@@ -13,6 +13,10 @@ final class StopSignals: @unchecked Sendable {
     /// How long a command may take to requeue its messages or to delete its queues after a signal.
     static let cleanupTime = Duration.seconds(15)
 
+    /// Whether the program was started with SIGHUP ignored. It is read before the first handler is installed.
+    private static let isUnderNohup =
+        unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
+
     /// Installs the handlers. From then on, these signals no longer end the process by themselves.
     init(_ numbers: [Int32] = [SIGTERM, SIGINT]) {
         let (stream, continuation) = AsyncStream.makeStream(of: Int32.self)
@@ -52,7 +56,7 @@ final class StopSignals: @unchecked Sendable {
         _ work: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
         // SIGHUP arrives when the terminal is closed.
-        let signals = StopSignals([SIGTERM, SIGINT, SIGHUP])
+        let signals = StopSignals([SIGTERM, SIGINT] + (isUnderNohup ? [] : [SIGHUP]))
         let work = Task(operation: work)
         let signalWatcher = Task {
             guard let number = await signals.wait() else { return nil as Int32? }

@@ -16,6 +16,8 @@ internal import WarrenServerTLS
 /// parsed, and it does not let ``ConnectionGuard`` see a request's HTTP version.
 struct ManagementChannel: HTTPChannelHandler {
     typealias Value = NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
+    /// Answers a request. It calls its last argument before it reads the body.
+    typealias Respond = @Sendable (Request, APIClient, _ inviteBody: @escaping @Sendable () -> Void) async -> Response
 
     private static let maxHeaderBytes = 16_384
     /// How many received bytes may wait to be parsed. This leaves ample room for the largest headers.
@@ -25,7 +27,7 @@ struct ManagementChannel: HTTPChannelHandler {
     /// connections.
     private static let readBytes = 16_384
 
-    let api: ManagementAPI
+    let respond: Respond
     let settings: ManagementSettings
     let tls: ServerTLS?
 
@@ -33,9 +35,9 @@ struct ManagementChannel: HTTPChannelHandler {
     /// set up the decoder's generic class.
     private static let warmUpDecoder: Void = { _ = makeDecoder() }()
 
-    init(api: ManagementAPI, settings: ManagementSettings, tls: ServerTLS?) {
+    init(settings: ManagementSettings, tls: ServerTLS?, respond: @escaping Respond) {
         Self.warmUpDecoder
-        self.api = api
+        self.respond = respond
         self.settings = settings
         self.tls = tls
     }
@@ -89,7 +91,7 @@ struct ManagementChannel: HTTPChannelHandler {
         // A client may wait for "100 Continue" before it sends the body (RFC 9110 §10.1.1). curl does so for large
         // bodies.
         let awaitsContinue = Atomic(request.headers[values: .expect].contains { $0.lowercased() == "100-continue" })
-        var response = await api.respond(to: request, from: APIClient(channel)) {
+        var response = await respond(request, APIClient(channel)) {
             // The API is about to read the body, so invite the client to send it.
             guard awaitsContinue.exchange(false, ordering: .relaxed) else { return }
             channel.writeAndFlush(HTTPResponsePart.head(HTTPResponse(status: .continue)), promise: nil)

@@ -58,12 +58,22 @@ package final class ManagementListener: Sendable {
         if isEncrypted, settings.tls == nil {
             throw ManagementListenError(host: host, port: port, reason: "HTTPS needs a certificate", isTaken: false)
         }
+        let api = ManagementAPI(endpoint: endpoint, settings)
+        let channel = ManagementChannel(settings: settings, tls: isEncrypted ? settings.tls : nil) {
+            await api.respond(to: $0, from: $1, inviteBody: $2)
+        }
+        return try await start(channel, host: host, port: port, node: endpoint.address, settings)
+    }
+
+    static func start(
+        _ channel: ManagementChannel, host: String, port: Int, node: String, _ settings: ManagementSettings
+    )
+        async throws -> ManagementListener
+    {
         // The stream yields the port once the server listens. It finishes without one if the server ends before that.
         let (boundPorts, boundPortsContinuation) = AsyncStream<Int>.makeStream()
         let server = Server(
-            childChannelSetup: ManagementChannel(
-                api: ManagementAPI(endpoint: endpoint, settings), settings: settings,
-                tls: isEncrypted ? settings.tls : nil),
+            childChannelSetup: channel,
             configuration: ServerConfiguration(address: .hostname(host, port: port)),
             onServerRunning: { boundPortsContinuation.yield($0.localAddress?.port ?? port) },
             eventLoopGroup: EventLoopGroupProvider.singleton.eventLoopGroup, logger: .silent)
@@ -75,8 +85,8 @@ package final class ManagementListener: Sendable {
         let boundPort = await Task(operation: { await boundPorts.first { _ in true } }).value
         if let port = boundPort {
             return ManagementListener(
-                host: host, port: port, server: server, running: running, node: endpoint.address,
-                isEncrypted: isEncrypted, settings)
+                host: host, port: port, server: server, running: running, node: node,
+                isEncrypted: channel.tls != nil, settings)
         }
         // The server ended without opening the port, so report why.
         do {

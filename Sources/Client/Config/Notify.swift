@@ -1,12 +1,13 @@
 import Yams
 
-/// How the console notifies the user of a new problem. This is the `notify` section of the configuration.
+/// How the console and `warren watch` notify the user of a new problem. This is the `notify` section of the configuration.
 ///
 /// ```yaml
 /// notify:
 ///   command: [mail, -s, RabbitMQ, ops@example.org]   # program and arguments; no shell reads them
 ///   timeout: 10     # seconds for the command
 ///   bell: false     # default: true unless there is a command
+///   ended: true     # `warren watch` also sends the end of a problem; default: false
 /// ```
 package struct Notify: Hashable, Sendable {
     package var ringsBell = true
@@ -14,6 +15,9 @@ package struct Notify: Hashable, Sendable {
     package var command: [String] = []
     /// How long the command may run before it is killed.
     package var timeout: Duration = .seconds(10)
+
+    /// Whether `warren watch` also runs the command when a problem has ended.
+    package var sendsEnds = false
 
     /// The environment variables that hold passwords or tokens. They are hidden from the command.
     package var secretVariables: Set<String> = ["WARREN_PASSWORD"]
@@ -31,7 +35,7 @@ extension Notify {
     /// - Throws: If a field is unknown or has an invalid value.
     init(_ node: Node, in yaml: YAMLFile) throws(FileError) {
         self.init()
-        let fields = try yaml.fields(of: node, at: "notify", allowed: ["bell", "command", "timeout"])
+        let fields = try yaml.fields(of: node, at: "notify", allowed: ["bell", "command", "ended", "timeout"])
         if let node = fields["command"] {
             guard node.sequence != nil, let words = yaml.texts(of: node), !words.isEmpty else {
                 throw yaml.error(
@@ -44,6 +48,7 @@ extension Notify {
         } else {
             ringsBell = command.isEmpty
         }
+        if let node = fields["ended"] { sendsEnds = try yaml.flag(node, at: "notify.ended") }
         if let node = fields["timeout"] {
             guard let seconds = node.float, Self.timeoutSeconds.contains(seconds) else {
                 throw yaml.error(node, "notify.timeout", "use 1 to 30 seconds")

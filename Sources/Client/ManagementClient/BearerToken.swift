@@ -1,3 +1,4 @@
+import Synchronization
 package import WarrenManagementModel
 
 #if canImport(FoundationEssentials)
@@ -26,8 +27,15 @@ package actor BearerToken {
     /// The outcome of the last fetch, when it finished, and when the next one is due, in seconds since 1970.
     private var lastFetch: (result: Result<String, EndpointError>, at: Double, dueAt: Double)?
 
-    /// Creates the token. `fetch` is not called until the token is first needed.
-    package init(fetch: @escaping Fetch) { self.init(fetch: fetch) { Date().timeIntervalSince1970 } }
+    /// Creates the token. `fetch` is not called until a token is needed and `first`, if there is one, has been used.
+    package init(first: String? = nil, fetch: @escaping Fetch) {
+        let unused = Mutex(first)
+        let fetchUnlessUnused: Fetch = {
+            if let token = unused.withLock({ $0.take() }) { return token }
+            return try await fetch()
+        }
+        self.init(fetch: fetchUnlessUnused) { Date().timeIntervalSince1970 }
+    }
 
     /// `now` gives the seconds since 1970.
     init(fetch: @escaping Fetch, now: @escaping @Sendable () -> Double) {

@@ -14,6 +14,15 @@ package struct Credentials: Hashable, Sendable {
     /// The token that is sent instead of user and password.
     package private(set) var token: BearerToken?
 
+    /// The user and the password in the form in which HTTP sends them, if the password can be read again.
+    private(set) var renewableLogin: BearerToken?
+
+    /// Lets the management API's requests use the newest password. `read` is called once the broker has refused the last.
+    package mutating func renewPassword(by read: @escaping BearerToken.Fetch) {
+        let user = user
+        renewableLogin = BearerToken(first: Self.encoded(user, password)) { Self.encoded(user, try await read()) }
+    }
+
     /// A login with a token. The broker takes the user from the token.
     package init(token: BearerToken) {
         self.init(user: "", password: "")
@@ -40,8 +49,10 @@ package struct Credentials: Hashable, Sendable {
     }
 
     /// The value of the `Authorization` header (HTTP basic authentication, RFC 7617).
-    var authorization: String {
-        "Basic " + Data("\(user):\(password)".utf8).base64EncodedString()
+    var authorization: String { "Basic " + Self.encoded(user, password) }
+
+    private static func encoded(_ user: String, _ password: String) -> String {
+        Data("\(user):\(password)".utf8).base64EncodedString()
     }
 }
 

@@ -159,14 +159,17 @@ final class HTTPTransport: Sendable {
     /// Sends a request with the login. If the broker refuses a token, the request is sent once more with a new one.
     /// That is safe, because the broker has not carried it out.
     private func authorizedExchange(_ request: Request) async throws(EndpointError) -> Reply {
-        guard let token = credentials?.token else { return try await exchange(request, credentials?.authorization) }
+        guard let token = credentials?.token ?? credentials?.renewableLogin else {
+            return try await exchange(request, credentials?.authorization)
+        }
         let sentToken = try await token.value()
-        // Send the token in the `Authorization` header, with the scheme "Bearer" (RFC 6750 §2.1).
-        let reply = try await exchange(request, "Bearer " + sentToken)
+        // RFC 6750 §2.1 and RFC 7617.
+        let scheme = credentials?.token == nil ? "Basic " : "Bearer "
+        let reply = try await exchange(request, scheme + sentToken)
         // RabbitMQ also answers 401 if the user lacks a tag or a permission, so the status alone does not tell.
         let isTokenRefused = reply.status == 401 && failure(of: request, reply) == .unauthorized(address)
         guard isTokenRefused, let newToken = try await token.replacing(sentToken) else { return reply }
-        return try await exchange(request, "Bearer " + newToken)
+        return try await exchange(request, scheme + newToken)
     }
 
     /// Sends a request with this `Authorization` header and returns the reply, whatever its status. Nothing is sent

@@ -1,11 +1,10 @@
 import Foundation
-import Synchronization
 package import WarrenAMQPClient
 package import WarrenConfig
 package import WarrenManagementClient
 package import WarrenManagementModel
 package import WarrenMessages
-import WarrenMonitor
+package import WarrenMonitor
 import WarrenProxy
 
 /// A remote broker: the management endpoints of its nodes, its AMQP addresses, and the user's settings for it.
@@ -39,6 +38,8 @@ package struct RemoteTarget: Sendable {
         package var environment: [String: String]
         /// The password that was read from the context's password source.
         package var password: String?
+        /// Where to read the password again once the broker has refused it; nil to keep the first.
+        package var passwordSource: PasswordSource?
         /// A bearer token that was already read from the context's token source. It is used before that source is read
         /// again.
         package var firstToken: String?
@@ -93,6 +94,8 @@ package struct RemoteTarget: Sendable {
     package let endpoints: [RemoteEndpoint]
     package let context: Context?
     package let vhost: String?
+    /// The name of the user; empty for a login with a token.
+    package let user: String
     package let lock: Lock
     package let tunnel: Tunnel?
     package let amqp: AMQPAddresses
@@ -109,6 +112,7 @@ package struct RemoteTarget: Sendable {
         endpoints = nodes.map(\.endpoint)
         context = plan.context
         vhost = plan.vhost
+        user = first.credentials.user
         tunnel = plan.tunnel
         lock = Lock(
             name: context?.name ?? first.url.host,
@@ -136,7 +140,12 @@ package struct RemoteTarget: Sendable {
                     "the password in the URL of \(url.address) shows in process lists; "
                         + "set \(Credentials.passwordVariable) instead")
             }
-            let credentials = try token.map(Credentials.init) ?? Self.credentials(plan.login, url, environment)
+            var credentials = try token.map(Credentials.init) ?? Self.credentials(plan.login, url, environment)
+            if let source = plan.passwordSource, plan.login == nil, !url.hasPassword {
+                credentials.renewPassword {
+                    try await source.readInBackground(environment: ProcessInfo.processInfo.environment)
+                }
+            }
             let endpoint = try RemoteEndpoint(
                 url, credentials: credentials, metrics: metrics, allowInsecure: plan.allowsInsecure, tls: plan.tls,
                 proxies: plan.proxies, obstacle: { [tunnel = plan.tunnel] in tunnel?.obstacle() })
@@ -171,6 +180,14 @@ package struct RemoteTarget: Sendable {
     /// its first address.
     package var name: String { context?.name ?? endpoints.map(\.address).min() ?? "" }
 
+    /// How its context wants the broker to be diagnosed.
+    package var diagnosisOptions: DiagnosisOptions {
+        var options = DiagnosisOptions()
+        options.patience = context?.patience ?? options.patience
+        options.maxWaits = context?.maxWaits ?? []
+        return options
+    }
+
     /// Why a command must not change the broker; nil if it may. `unlock` lists the names given with `--unlock`.
     package func refusal(unlock: [String]) -> String? {
         if let context, context.isReadOnly { return "the context \(context.name) is read-only" }
@@ -204,10 +221,8 @@ package struct RemoteTarget: Sendable {
     /// A bearer token that is read from `source` whenever a new one is needed. If `first` is given, it is used once
     /// before the source is read.
     private static func token(from source: PasswordSource, first: String?) -> BearerToken {
-        let unusedToken = Mutex(first)
-        return BearerToken {
-            if let token = unusedToken.withLock({ $0.take() }) { return token }
-            return try await source.readInBackground(.token, environment: ProcessInfo.processInfo.environment)
+        BearerToken(first: first) {
+            try await source.readInBackground(.token, environment: ProcessInfo.processInfo.environment)
         }
     }
 }

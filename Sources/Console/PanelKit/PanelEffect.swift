@@ -13,8 +13,6 @@ package enum PanelEffect: Sendable {
     /// Shows a status message, or removes it.
     case status(StatusMessage?)
     case appendToStatus(String)
-    /// Shows a later result of an earlier change, once the user has had time to read the current status message.
-    case followUp(StatusMessage)
     /// Opens a dialog or replaces it; nil closes it.
     case dialog((any PanelDialog)?)
     case form(Form)

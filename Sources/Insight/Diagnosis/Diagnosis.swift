@@ -36,6 +36,8 @@ package struct Diagnosis: Sendable {
     package var findsQueueUses = false
     /// The use of each queue for which it is known; empty unless ``findsQueueUses`` is set.
     package private(set) var queueUses: [QueueID: QueueUse] = [:]
+    /// The consumers and the traffic that have not returned since a disruption, even if that is no problem yet.
+    package private(set) var absences: [Absence] = []
     /// Whether the rules of ``Layer/cause`` are applied. Tests turn this off to show that the symptoms alone are enough
     /// to detect a problem.
     var findsCauses = true
@@ -43,6 +45,10 @@ package struct Diagnosis: Sendable {
     private var symptoms = SymptomMemory()
     private var balanceMemory = BalanceMemory()
     private var changes = ChangeLog()
+    private var recovery = RecoveryWatch()
+    /// The problems of an earlier run, until the first answers suggest that the same cluster answers.
+    private var recalledProblems: [Problem] = []
+    private var isRestored = false
     private let patience: Seconds
     private let waitLimits: WaitLimits
     private let wallClock: Seconds
@@ -64,16 +70,47 @@ package struct Diagnosis: Sendable {
     /// Whether the broker keeps the samples that come with a ``DetailRequest/queue(_:)``.
     package var canAskForSamples: Bool { observations.keepsSamples }
 
+    /// What a later run can start from; nil until it is known which cluster answers.
+    package var knowledge: Knowledge? {
+        let identity = observations.identity
+        guard log.hasLooked, !identity.isInDoubt, !identity.known.nodes.isEmpty else { return nil }
+        return Knowledge(
+            wallClock: wallClock, cluster: identity.known, definitions: changes.settledDefinitions,
+            recovery: recovery.memory, problems: log.open, waitLimits: waitLimits.secondsByPattern)
+    }
+
+    /// Whether the cluster of an earlier run, or one of its problems, is about to be confirmed or ruled out.
+    package var isReviewingKnowledge: Bool {
+        log.isReviewingRecalled || (isRestored && observations.identity.isInDoubt)
+    }
+
+    /// Starts from what an earlier run with the same login knew. Call this before the first reading.
+    package mutating func restore(_ knowledge: Knowledge) {
+        guard let earlier = knowledge.shifted(toRunFrom: wallClock) else { return }
+        isRestored = true
+        observations.restore(earlier.cluster)
+        changes = ChangeLog(earlier.definitions)
+        if earlier.isRecent { recovery = RecoveryWatch(earlier.recovery, watchedUntil: earlier.cluster.seenAt) }
+        recalledProblems = earlier.recentProblems(underLimits: waitLimits.secondsByPattern)
+    }
+
     /// Stores a reading. The log changes with the next ``evaluate(at:)``.
-    package mutating func record(_ reading: Reading, at now: Seconds) { observations.record(reading, at: now) }
+    package mutating func record(_ reading: Reading, at now: Seconds) {
+        observations.record(reading, at: now)
+        if case .intervention(let change) = reading { recovery.record(change, observations, at: now) }
+    }
 
     /// Applies every rule to the readings so far, and updates ``log``, ``requests`` and ``listsInDoubt``.
     package mutating func evaluate(at now: Seconds) {
+        if observations.identity.seemsUnchanged { log.recall(exchange(&recalledProblems, with: [])) }
         let facts = Facts(
             observations, open: log.open, symptoms: symptoms, balanceMemory: balanceMemory, findsCauses: findsCauses,
             patience: patience,
             waitLimits: waitLimits, now: now,
             wallClock: wallClock)
+        recovery.update(facts)
+        absences = recovery.absences(facts)
+        facts.absences = Dictionary(grouping: absences, by: \.queue)
         let detections = Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }
         symptoms.update(with: detections, facts)
         if facts.canApply(.messagesDisappear) { balanceMemory.update(facts) }

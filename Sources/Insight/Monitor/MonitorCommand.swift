@@ -1,3 +1,4 @@
+package import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// What the console tells the monitor. Data flows back only as a new ``MonitorState``.
@@ -21,6 +22,8 @@ package enum MonitorCommand: Hashable, Sendable {
     /// This queue has just been purged. It stays in ``MonitorState/pendingPurges`` while the broker reports its old
     /// count.
     case purged(QueueID)
+    /// The console has just made this change. The diagnosis reports the clients that do not return after it.
+    case intervened(Intervention)
     /// Stop or resume refreshing.
     case pause(Bool)
     /// Stop or resume all requests, including attempts to reconnect. Used while the console shows another broker.

@@ -83,6 +83,10 @@ package struct MonitorState: Sendable {
     package var isRecorded = false
     /// What the diagnosis has found, on the whole broker.
     @Indirect package var problems = ProblemLog()
+    /// What a later run can start from; nil until it is known which cluster answers.
+    @Indirect package var knowledge: Knowledge?
+    /// See ``Diagnosis/Diagnosis/isReviewingKnowledge``.
+    package var isReviewingKnowledge = false
     /// Which queues are unused, as far as that is known. It is empty unless ``Focus/showsQueueUses`` or
     /// ``DiagnosisOptions/findsQueueUses`` asks for it.
     package var queueUses: [QueueID: QueueUse] = [:]
@@ -109,6 +113,9 @@ package struct MonitorState: Sendable {
         wiring.value = nil
         for list in lists.keys { lists[list]?.value = nil }
     }
+
+    /// When this state was produced, in seconds since 1970.
+    package var wallTime: Double { wallClock + time / .seconds(1) }
 
     /// The total number of rows in all lists, which is used to estimate the state's size in memory.
     package var rowCount: Int {

@@ -1,6 +1,7 @@
 import CWarrenZlib
 import Foundation
 import WarrenBasics
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenPOSIX
@@ -52,17 +53,32 @@ package final class RecordingWriter: @unchecked Sendable {
     /// - Throws: If the disk is full or the limit is reached. The file is then closed.
     package func add(_ past: StateHistory, _ events: [LoggedEvent], of broker: String) throws(RecordingError) {
         guard file != nil else { return }
-        if !hasHead { try write(RecordingLine.Head(broker: broker)) }
-        hasHead = true
+        try writeHead(of: broker)
         let lastWrittenIndex = lastWrittenTime.flatMap { time in past.moments.lastIndex { $0.state.time <= time } }
         let writtenCount = lastWrittenIndex.map { $0 + 1 } ?? 0
-        for moment in past.moments.dropFirst(writtenCount) {
-            try write(encoder.line(for: moment))
-            lastWrittenTime = moment.state.time
-        }
+        for moment in past.moments.dropFirst(writtenCount) { try add(moment, of: broker) }
         // Events carry their own times, so the time of their line is not used.
         if !events.isEmpty { try write(RecordingLine(time: 0, events: events)) }
     }
+
+    func add(_ moment: Moment, of broker: String) throws(RecordingError) {
+        try writeHead(of: broker)
+        try write(encoder.line(for: moment))
+        lastWrittenTime = moment.state.time
+    }
+
+    func add(_ knowledge: Knowledge, of broker: String) throws(RecordingError) {
+        try writeHead(of: broker)
+        try write(RecordingLine(time: 0, knowledge: knowledge))
+    }
+
+    private func writeHead(of broker: String) throws(RecordingError) {
+        if !hasHead { try write(RecordingLine.Head(broker: broker)) }
+        hasHead = true
+    }
+
+    /// The bytes that have been written; 0 once the file is closed.
+    var size: Int { file.map { Int(gzoffset($0)) } ?? 0 }
 
     /// Closes the file. Every line has already been flushed, so this adds only gzip's checksum.
     package func close() { if let file = file.take() { gzclose(file) } }
@@ -85,7 +101,7 @@ package final class RecordingWriter: @unchecked Sendable {
         guard bytesWritten == data.count, gzflush(file, Z_SYNC_FLUSH) == Z_OK else {
             throw closeWithError(String(cString: strerror(errno)))
         }
-        if gzoffset(file) >= limit { throw closeWithError("it has reached its limit of \(Figures.bytes(limit))") }
+        if size >= limit { throw closeWithError("it has reached its limit of \(Figures.bytes(limit))") }
     }
 }
 
@@ -104,19 +120,46 @@ package struct Recording: Sendable {
     /// - Throws: If it cannot be read, is damaged, has another format or a newer version, or has no moment.
     package init(path: String) throws(RecordingError) {
         var decoder = RecordingDecoder()
+        (broker, isCutOff) = try Self.read(path, into: &decoder)
+        guard !decoder.moments.isEmpty else {
+            throw RecordingError(description: "\(path) is empty: the recording ended before the broker answered")
+        }
+        past = StateHistory(decoder.moments)
+        events = decoder.events
+    }
+
+    package init(of broker: String, past: StateHistory, events: [LoggedEvent]) {
+        self.broker = broker
+        self.past = past
+        self.events = events
+        isCutOff = false
+    }
+
+    /// The moments of a file up to any damage; none if it cannot be read at all.
+    static func readableMoments(at path: String, skipsLists: Bool = false) -> [Moment] {
+        var decoder = RecordingDecoder()
+        _ = try? read(path, skipsLists: skipsLists, into: &decoder)
+        return decoder.moments
+    }
+
+    private static func read(_ path: String, skipsLists: Bool = false, into decoder: inout RecordingDecoder)
+        throws(RecordingError) -> (broker: String, isCutOff: Bool)
+    {
         var head: RecordingLine.Head?
         var lineNumber = 0
         let notARecording = RecordingError(
-            description: "\(path) is not a Warren recording; make one with 'warren record'")
-        isCutOff = try Self.readLines(path) { line throws(RecordingError) in
+            description: "\(path) is not a Warren recording; make one with 'warren watch --record'")
+        let json = JSONDecoder()
+        if skipsLists { json.userInfo[.skipsLists] = true }
+        let isCutOff = try readLines(path) { line throws(RecordingError) in
             lineNumber += 1
             // The first line is the head.
             if head == nil {
-                head = try Self.decodeHead(line, of: path)
+                head = try decodeHead(line, of: path)
                 guard head != nil else { throw notARecording }
                 return
             }
-            guard let decodedLine = try? JSONDecoder().decode(RecordingLine.self, from: line) else {
+            guard let decodedLine = try? json.decode(RecordingLine.self, from: line) else {
                 throw RecordingError(
                     description:
                         "\(path) is damaged at line \(lineNumber); only a copy that ends before that line can be replayed"
@@ -125,12 +168,7 @@ package struct Recording: Sendable {
             decoder.add(decodedLine)
         }
         guard let head else { throw notARecording }
-        guard !decoder.moments.isEmpty else {
-            throw RecordingError(description: "\(path) is empty: the recording ended before the broker answered")
-        }
-        broker = head.broker
-        past = StateHistory(decoder.moments)
-        events = decoder.events
+        return (head.broker, isCutOff)
     }
 
     /// Decodes the first line of a file; nil if it is not the head of a recording.

@@ -26,6 +26,8 @@ struct RecordingLine: Codable {
         var every: Milliseconds
         var stale: Bool
 
+        private enum CodingKeys: CodingKey { case value, at, every, stale }
+
         init(_ sample: Sample<Value>) {
             value = sample.value
             stale = sample.isStale
@@ -83,6 +85,28 @@ struct RecordingLine: Codable {
     var precision: Milliseconds?
     var events: [LoggedEvent]?
     var problems: ProblemLog?
+    /// Only in the file from which the next run starts.
+    var knowledge: Knowledge?
+}
+
+extension RecordingLine.Part {
+    /// A report needs none of these, and they make up most of a recording.
+    private static var listsOfClients: Set<String> { ["exchanges", "channels", "connections", "wiring"] }
+
+    init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        let name = decoder.codingPath.last?.stringValue ?? ""
+        let isSkipped = decoder.userInfo[.skipsLists] != nil && Self.listsOfClients.contains(name)
+        value = isSkipped ? nil : try container.decodeIfPresent(Value.self, forKey: .value)
+        at = try container.decodeIfPresent(Milliseconds.self, forKey: .at)
+        every = try container.decode(Milliseconds.self, forKey: .every)
+        stale = try container.decode(Bool.self, forKey: .stale)
+    }
+}
+
+extension CodingUserInfoKey {
+    /// If it is set, the lists of exchanges and clients are not decoded. The initialiser never fails.
+    static let skipsLists = CodingUserInfoKey(rawValue: "skipsLists")!
 }
 
 /// Turns moments into lines.

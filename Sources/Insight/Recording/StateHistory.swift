@@ -66,10 +66,9 @@ package struct StateHistory: Sendable {
     package private(set) var moments: [Moment] = []
     /// The newest state. It has not become a moment yet, because more answers of the same refresh may follow.
     @Indirect private var pendingState: MonitorState?
-    /// The cluster log at the last moment.
-    private var lastClusterLog = ClusterLog()
-    /// The queues at the last moment.
-    private var lastQueues: [QueueInfo]?
+    private var maker = MomentMaker()
+    /// The moments from a ``BrokerHistory`` of which one is on the screen; nil if none is. They have their own clock.
+    private var visitedMoments: [Moment]?
     /// The time of the state on the screen; nil while the screen shows the present.
     package private(set) var shownTime: Duration?
     /// The newest state, while an older one is on the screen. A replay has none.
@@ -82,14 +81,10 @@ package struct StateHistory: Sendable {
     package mutating func record(_ state: MonitorState) {
         let isShowingPast = shownTime != nil
         if isShowingPast { present = state }
-        let hasData = state.overview.sampledAt != nil || !state.cluster.nodes.isEmpty
-        guard hasData else { return }
+        guard state.hasData else { return }
         let previousState = pendingState ?? moments.last?.state
-        let hasClusterChanged =
-            if let previousState {
-                previousState.cluster.nodes != state.cluster.nodes || previousState.status != state.status
-            } else { false }
-        let hasNewEvent = state.clusterLog.events.last != (pendingState?.clusterLog ?? lastClusterLog).events.last
+        let hasClusterChanged = previousState.map(state.hasOtherCluster) == true
+        let hasNewEvent = state.clusterLog.events.last != (pendingState?.clusterLog ?? maker.lastClusterLog).events.last
         let isChange = hasClusterChanged || hasNewEvent
         let isNewRefresh = previousState?.overview.sampledAt != state.overview.sampledAt
         let isBusy = state.cluster.hasHangingLists || state.probe?.hasEnded == false
@@ -103,35 +98,13 @@ package struct StateHistory: Sendable {
     /// Turns the newest recorded state into a moment, if it is not one yet. Then drops moments until the history fits
     /// in ``maxSize``.
     package mutating func finishPendingMoment() {
-        guard var state = pendingState.take() else { return }
-        let timeline = state.clusterLog.excerpt(since: lastClusterLog)
-        let flows = state.clusterLog.flows.excerpt(since: lastClusterLog.flows)
-        let items = state.queues.value?.items ?? []
-        let earlierQueues = moments.last?.queues ?? []
-        let queues = items == lastQueues ? earlierQueues : CompactQueue.compacting(items, reusing: earlierQueues)
-        lastQueues = items
-        lastClusterLog = state.clusterLog
-        reduceForStorage(&state)
+        guard let state = pendingState.take() else { return }
         // Only the new moment and the two before it keep their signals, which are the answers of individual nodes. Only
         // a recording in progress reads them, and it is at most two moments behind.
         if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
-        moments.append(Moment(state: state, queues: queues, timeline: timeline, flows: flows))
+        moments.append(maker.moment(of: state))
         totalSize += size(at: moments.count - 1)
         while totalSize > Self.maxSize, moments.count > Self.minMoments { dropLeastUsefulMoment() }
-    }
-
-    /// Removes what a moment stores in compact form, or what can be rebuilt from earlier moments. Of the cluster log,
-    /// only the precision and the current state of the cluster are kept.
-    private func reduceForStorage(_ state: inout MonitorState) {
-        var reducedLog = ClusterLog()
-        reducedLog.precision = state.clusterLog.precision
-        reducedLog.cluster = state.clusterLog.cluster
-        state.clusterLog = reducedLog
-        state.history = History()
-        state.timeline.value = nil
-        state.queues.value?.items = []
-        // A moment shows only the page of queues that is in `Moment.queues`, so it needs no counts of the others.
-        state.counted?.counts.entries = []
     }
 
     /// The approximate size of all moments in bytes.
@@ -148,7 +121,7 @@ package struct StateHistory: Sendable {
         let droppedMoment = moments.remove(at: index)
         let events = droppedMoment.timeline.events + moments[index].timeline.events
         moments[index].timeline.events = events.suffix(Self.maxEventsPerMoment)
-        var flows = droppedMoment.flows.keepingSteps { lastClusterLog.flows[queue: $0.id]?.samples[$1] != nil }
+        var flows = droppedMoment.flows.keepingSteps { maker.lastClusterLog.flows[queue: $0.id]?.samples[$1] != nil }
         flows.merge(moments[index].flows)
         moments[index].flows = flows
         totalSize += size(at: index)
@@ -228,12 +201,28 @@ package struct StateHistory: Sendable {
     package mutating func show(_ index: Int, from liveState: MonitorState?) -> MonitorState {
         if shownTime == nil { present = liveState }
         shownTime = moments[index].state.time
+        visitedMoments = nil
         return state(at: index)
+    }
+
+    /// Whether the moment on the screen is not one of ``moments``, because it came from ``visit(_:at:from:)``.
+    package var isVisiting: Bool { visitedMoments != nil }
+
+    /// Like ``show(_:from:)``, for a moment of another history.
+    package mutating func visit(_ other: StateHistory, at index: Int, from liveState: MonitorState) -> MonitorState {
+        if shownTime == nil { present = liveState }
+        shownTime = other.moments[index].state.time
+        visitedMoments = other.moments
+        return other.state(at: index)
     }
 
     /// Moves `step` moments forward, or back if it is negative. Returns the state to show, or nil if there is none in
     /// that direction. Going forward from the last moment leads to the present, if there is one.
     package mutating func step(_ step: Int, from liveState: MonitorState) -> MonitorState? {
+        if let visited = visitedMoments.map(StateHistory.init), let shownTime {
+            let index = visited.place(at: shownTime) + step
+            return visited.moments.indices.contains(index) ? visit(visited, at: index, from: liveState) : nil
+        }
         // The present is the last moment, unless a newer state is still pending.
         let presentIndex = pendingState == nil ? moments.count - 1 : moments.count
         let shownIndex = shownTime.map(place(at:)) ?? presentIndex
@@ -246,6 +235,7 @@ package struct StateHistory: Sendable {
     /// Returns to the present. The result is the newest state; nil if the screen shows it already, or in a replay.
     package mutating func leave() -> MonitorState? {
         if present != nil { shownTime = nil }
+        visitedMoments = nil
         return present.take()
     }
 }

@@ -4,6 +4,7 @@ import WarrenCluster
 package import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenMonitor
+package import WarrenRecording
 
 /// The diagnosis of a broker after some seconds, without a terminal: what `warren check` prints.
 package struct Check {
@@ -16,8 +17,11 @@ package struct Check {
     let monitor: MonitorState
     private let muting: Muting
     let vhost: String?
+    private let hasTimeout: Bool
 
-    package init(_ monitor: MonitorState, muting: Muting, vhost: String?) {
+    /// `hasTimeout` is false for a watcher, which waits for as long as it takes.
+    package init(_ monitor: MonitorState, muting: Muting, vhost: String?, hasTimeout: Bool = true) {
+        self.hasTimeout = hasTimeout
         self.monitor = monitor
         self.muting = muting
         self.vhost = vhost
@@ -28,13 +32,14 @@ package struct Check {
     /// been read.
     ///
     /// - Parameters:
+    ///   - history: Gets what the check has seen. The caller closes it.
     ///   - progress: Gets a line about what is happening, about once a second.
     ///   - muting: Returns the mutes that apply, given the final state.
     /// - Throws: The endpoint's error if it never answers or refuses the user, and `notFound` for an unknown virtual
     ///   host.
     package static func observe(
         _ endpoints: [PollingClient.Endpoint], vhost: String?, options: DiagnosisOptions, for time: Duration,
-        timeout: Duration,
+        timeout: Duration, history: HistoryWriter? = nil,
         progress: (String) -> Void = { _ in },
         muting: (MonitorState) -> Muting
     ) async throws -> Check {
@@ -58,6 +63,7 @@ package struct Check {
         }
         var monitor = MonitorState(endpoints: endpoints.map(\.address))
         var isObservationOver = false
+        var events = EventHistory(logsStart: false)
         for await newState in states {
             if let newState { monitor = newState } else { isObservationOver = true }
             let hasConnected = monitor.capabilities != nil
@@ -65,6 +71,8 @@ package struct Check {
             if let vhost, let vhosts = monitor.vhosts.value, !vhosts.contains(where: { $0.name.exact == vhost.exact }) {
                 throw EndpointError.notFound("vhost '\(vhost)'")
             }
+            events.observe(monitor)
+            history?.add(monitor, events.takeUnsaved())
             let verdict = Verdict(monitor.problems, vhost: vhost)
             var unread = unread(in: verdict, monitor)
             if verdict.notChecked.contains(.alarmsUnknown), client.now < alarmsPatience {
@@ -83,7 +91,8 @@ package struct Check {
     private static func expectsNoMoreData(_ monitor: MonitorState, unread: [Gap]) -> Bool {
         let cluster = monitor.cluster
         if cluster.hasHangingLists { return !cluster.isWaitingForUnknownNode }
-        return unread.isEmpty || cluster.isDivided || monitor.status.error != nil
+        let isComplete = unread.isEmpty && !monitor.isReviewingKnowledge
+        return isComplete || cluster.isDivided || monitor.status.error != nil
     }
 
     /// The data that the broker still has to send.
@@ -120,10 +129,10 @@ package struct Check {
             return Obstacle(message: error.message, isAboutRights: error.isAboutRights)
         }
         guard let gap = verdict.blindSpots.first ?? Self.unread(in: verdict, monitor).first else { return nil }
-        if monitor.cluster.hasHangingLists {
+        if hasTimeout, monitor.cluster.hasHangingLists {
             return Obstacle(message: EndpointError.timedOut(monitor.endpoint, after: monitor.time).message)
         }
-        if gap.isInProgress, gap.advice == nil {
+        if hasTimeout, gap.isInProgress, gap.advice == nil {
             return Obstacle(
                 message:
                     "\(monitor.endpoint) is slow: the check is incomplete after \(Figures.wholeAge(monitor.time)); "

@@ -7,7 +7,7 @@ package import WarrenRecording
 
 /// Derives events from the states of a monitor and keeps the newest ones, for the Events panel and for recordings.
 package struct EventHistory: Sendable {
-    package static let maxEvents = 1_000
+    package static let maxEvents = 5_000
     /// If many problems begin or end at once, or many objects change, only this many are listed individually.
     private static let maxAtOnce = 20
 
@@ -15,8 +15,8 @@ package struct EventHistory: Sendable {
     package private(set) var events: [LoggedEvent] = []
     /// The events that have not been written to a file yet.
     private var unsaved: [LoggedEvent] = []
-    /// How many of the oldest events were dropped to make room.
-    package private(set) var dropped = 0
+    /// The number of the first event. An event keeps its number when others are added or dropped.
+    package private(set) var firstNumber = 0
     /// The time of the last monitor state that was observed.
     private var seenAt: Duration?
     /// The timeline events that have already been added, with their texts removed for comparison.
@@ -30,10 +30,16 @@ package struct EventHistory: Sendable {
     /// The sides of the current network partition as text, such as "mq-1 | mq-2 mq-3"; nil if there is none.
     private var partition: String?
 
-    package init() {}
+    private let logsStart: Bool
 
-    /// Inserts events from earlier console sessions, or from a recording, before the current events.
-    package mutating func restore(_ earlier: [LoggedEvent]) { events = earlier + events }
+    /// With `logsStart`, the first event says which broker is being watched.
+    package init(logsStart: Bool = true) { self.logsStart = logsStart }
+
+    /// Inserts events from earlier runs, or from a recording, before the current events, which keep their numbers.
+    package mutating func restore(_ earlier: [LoggedEvent]) {
+        events = earlier + events
+        firstNumber -= earlier.count
+    }
 
     package mutating func takeUnsaved() -> [LoggedEvent] {
         defer { unsaved = [] }
@@ -42,19 +48,27 @@ package struct EventHistory: Sendable {
 
     /// Appends events to the history and to the unsaved events. Each keeps only the newest ``maxEvents``.
     package mutating func add(_ new: [LoggedEvent]) {
+        guard !new.isEmpty else { return }
         unsaved = (unsaved + new).suffix(Self.maxEvents)
-        dropped += max(0, events.count + new.count - Self.maxEvents)
+        list(new)
+    }
+
+    private mutating func list(_ new: [LoggedEvent]) {
+        firstNumber += max(0, events.count + new.count - Self.maxEvents)
         events = (events + new).suffix(Self.maxEvents)
     }
 
-    /// Adds what has changed since the last state. The first event says which broker is being watched.
+    /// Adds what has changed since the last state.
     package mutating func observe(_ monitor: MonitorState) {
-        let hasData = monitor.overview.value != nil || !monitor.cluster.nodes.isEmpty
-        guard hasData, monitor.time != seenAt else { return }
-        let now = monitor.wallClock + monitor.time / .seconds(1)
-        if seenAt == nil {
+        guard monitor.hasData, monitor.time != seenAt else { return }
+        let now = monitor.wallTime
+        if seenAt == nil, logsStart {
             let text = "started watching \(monitor.capabilities?.productTitle ?? monitor.endpoint)"
             add([LoggedEvent(time: now, kind: .console, level: .plain, subject: "console", text: text)])
+        }
+        if let seenAt, monitor.time - seenAt > monitor.interval + .seconds(HistoryWriter.maxPause) {
+            // It is not saved, because the history finds its own gaps, and another run may have watched meanwhile.
+            list([LoggedEvent(unwatchedFrom: monitor.wallClock + seenAt / .seconds(1), until: now)])
         }
         seenAt = monitor.time
         observeCluster(monitor.clusterLog)
@@ -101,9 +115,12 @@ package struct EventHistory: Sendable {
         let changes = monitor.problems.changes.filter { $0.number > previousNumber }
         let listed = (changes.filter(\.isRemoval) + changes.filter { !$0.isRemoval }).prefix(Self.maxAtOnce)
         var newEvents = listed.map { change in
-            LoggedEvent(
+            let remarks = [change.vhostToName.map { "vhost \($0)" }, change.wasUnwatched ? "while not watched" : nil]
+                .compactMap { $0 }
+            return LoggedEvent(
                 time: monitor.wallClock + change.seenAt, kind: .change, level: change.isRemoval ? .warning : .plain,
-                subject: change.name, text: change.text + (change.vhostToName.map { " (vhost \($0))" } ?? ""))
+                subject: change.name,
+                text: change.text + (remarks.isEmpty ? "" : " (\(remarks.joined(separator: ", ")))"))
         }
         let unlistedCount = changeNumber - previousNumber - listed.count
         if unlistedCount > 0, let time = newEvents.last?.time {
@@ -119,7 +136,11 @@ package struct EventHistory: Sendable {
         guard log.revision != revision else { return }
         // The cluster's log already reports nodes and links, and more precisely.
         let openProblems = log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }
-        let previousSeverities = peakSeverities
+        var previousSeverities = peakSeverities
+        // The run that found it has logged its beginning.
+        for problem in openProblems where problem.predatesRun && previousSeverities[problem.key] == nil {
+            previousSeverities[problem.key] = problem.severity
+        }
         revision = log.revision
         peakSeverities = [:]
         for problem in openProblems {
@@ -133,13 +154,9 @@ package struct EventHistory: Sendable {
         addProblemEvents(startEvents + endEvents, at: now)
     }
 
-    /// The event for a problem that has ended, or that is still open but only as `info`. Nil if another problem of the
-    /// same object has replaced it.
+    /// The event for a problem that has ended, or that is still open but only as `info`. Nil if it is not over.
     private static func endEvent(ofProblem key: Problem.Key, _ monitor: MonitorState, at now: Double) -> LoggedEvent? {
-        let log = monitor.problems
-        guard let problem = (log.ended + log.open).last(where: { $0.key == key }), !problem.isSuperseded else {
-            return nil
-        }
+        guard let problem = monitor.problems.end(ofAlarm: key) else { return nil }
         let monitorStart = monitor.wallClock
         var end = LoggedEvent(problem, at: problem.end.map { monitorStart + $0 } ?? now)
         if problem.hasLostQueue {

@@ -12,6 +12,14 @@ extension LocalClock {
         return hours * 3_600 + minutes * 60 + seconds
     }
 
+    /// The last time up to `time` at which this clock showed `secondsOfDay` seconds since midnight. The result and `time`
+    /// are seconds since 1970.
+    package func lastMoment(showing secondsOfDay: Int, before time: Double) -> Double {
+        let secondsPerDay = 86_400.0
+        let nearest = moment(showing: secondsOfDay, near: time)
+        return nearest > time ? nearest - secondsPerDay : nearest
+    }
+
     /// The time at which this clock shows `secondsOfDay` seconds since midnight, within 12 hours of `time`. The result
     /// and `time` are seconds since 1970.
     func moment(showing secondsOfDay: Int, near time: Double) -> Double {

@@ -19,7 +19,7 @@ package struct Muting {
     package init(_ mutes: Mutes?, lossyQueues: [String], _ monitor: MonitorState) {
         self.mutes = mutes ?? Mutes()
         self.lossyQueues = lossyQueues.map { Glob($0) }
-        now = monitor.wallClock + monitor.time / .seconds(1)
+        now = monitor.wallTime
     }
 
     /// Until when a problem is muted, in seconds since 1970. Infinity if the mute never expires, and nil if it is not

@@ -18,17 +18,22 @@ extension Recording {
     /// - Throws: If nothing was recorded between those times.
     package func report(utcOffset: Duration, since: Int? = nil, until: Int? = nil) throws(RecordingError) -> String {
         let clock = LocalClock(offset: utcOffset)
-        let times = past.moments.map(\.wallClock)
-        let firstTime = times.first ?? 0
-        let lastTime = times.last ?? 0
         // `since` and `until` have no date, so take the day that puts them closest to the middle of the recording.
         let middle = (firstTime + lastTime) / 2
         let start = since.map { clock.moment(showing: $0, near: middle) } ?? -.infinity
         let end = until.map { clock.moment(showing: $0, near: middle) } ?? .infinity
-        guard let firstIndex = times.firstIndex(where: { $0 >= start }),
-            let lastIndex = times.lastIndex(where: { $0 <= end }),
-            firstIndex <= lastIndex
+        return try report(utcOffset: utcOffset, times: start...max(start, end))
+    }
+
+    private var firstTime: Double { past.moments.first?.state.wallTime ?? 0 }
+    private var lastTime: Double { past.moments.last?.state.wallTime ?? 0 }
+
+    /// `times` are in seconds since 1970.
+    func report(utcOffset: Duration, times: ClosedRange<Double>) throws(RecordingError) -> String {
+        guard let firstIndex = past.moments.firstIndex(where: { times.contains($0.state.wallTime) }),
+            let lastIndex = past.moments.lastIndex(where: { times.contains($0.state.wallTime) })
         else {
+            let clock = LocalClock(offset: utcOffset)
             throw RecordingError(
                 description: "nothing was recorded in that time; the recording is from \(clock.time(firstTime)) "
                     + "to \(clock.time(lastTime))"
@@ -36,7 +41,7 @@ extension Recording {
         }
         let state = past.state(at: lastIndex)
         return Report(
-            recording: self, utcOffset: utcOffset, requestedTimes: start...max(start, end),
+            recording: self, utcOffset: utcOffset, requestedTimes: times,
             moments: Array(past.moments[firstIndex...lastIndex]),
             lastState: state,
             shortNames: ShortNames(state.cluster.nodes.map(\.name))
@@ -44,9 +49,9 @@ extension Recording {
     }
 }
 
-extension Moment {
-    /// Seconds since 1970.
-    fileprivate var wallClock: Double { state.wallClock + state.time / .seconds(1) }
+extension String {
+    /// The text without control characters, and with the characters escaped that have a meaning in Markdown.
+    var markdownEscaped: String { visible.map { "\\|<[*`".contains($0) ? "\\\($0)" : String($0) }.joined() }
 }
 
 /// The Markdown text of ``Recording/report(utcOffset:since:until:)``, built section by section.
@@ -132,8 +137,8 @@ private struct Report {
     private var scopeSentence: String {
         // The first event may precede the first moment, because the broker's first answers may have been slow.
         let firstEvent = log.isPolled ? log.events.first.map { log.wallClock(at: $0.at) } : nil
-        let start = max(requestedTimes.lowerBound, min(moments[0].wallClock, firstEvent ?? .infinity))
-        let end = lastState.wallClock + lastState.time / .seconds(1)
+        let start = max(requestedTimes.lowerBound, min(moments[0].state.wallTime, firstEvent ?? .infinity))
+        let end = lastState.wallTime
         let localStart = Date(timeIntervalSince1970: start + utcOffset / .seconds(1))
         let day = localStart.formatted(.iso8601.year().month().day())
         let product = lastState.capabilities?.productTitle ?? "The broker"
@@ -174,6 +179,7 @@ private struct Report {
             [nodesSentence(absences), unobservedSentence],
             [alarmSentence, affectedQueuesSentence(queues)],
             [clients.map(lossSentence), splitBrainSentence, restartAfterPartitionSentence],
+            [removalsSentence],
             [lastState.aftermath.text],
             [remainingProblemsSentence],
         ]
@@ -209,6 +215,15 @@ private struct Report {
         guard let alarm = alarms.first(where: { $0.level != .good }) else { return nil }
         let end = alarms.first { $0.level == .good && $0.subject == alarm.subject }.map { " to " + clock($0.time) }
         return "From \(clock(alarm.time))\(end ?? ""), \(alarm.subject): \(alarm.text)."
+    }
+
+    private var removalsSentence: String? {
+        let removals = events.filter { $0.kind == .change && $0.level == .warning }
+        guard let first = removals.first else { return nil }
+        guard removals.count > 1 else { return "At \(clock(first.time)), \(first.subject): \(first.text)." }
+        return
+            "From \(clock(first.time)), \(removals.count.grouped) changes removed messages, consumers or definitions; "
+            + "the timeline lists them."
     }
 
     private func affectedQueuesSentence(_ queues: [QueueOutage]) -> String? {
@@ -306,10 +321,7 @@ private struct Report {
     /// of nodes, unless `keepsFullNames` is set.
     private func escaped(_ text: String, keepsFullNames: Bool = false) -> String {
         let shortensNames = shortNames.isPreferred && !keepsFullNames
-        let plainText = shortensNames ? shortNames.shorten(text) : text
-        return plainText.visible.map {
-            "\\|<[*`".contains($0) ? "\\\($0)" : String($0)
-        }.joined()
+        return (shortensNames ? shortNames.shorten(text) : text).markdownEscaped
     }
 
     /// A Markdown table without its empty columns, or the text `otherwise` if there are no rows.

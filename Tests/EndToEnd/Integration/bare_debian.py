@@ -102,6 +102,8 @@ def main(package, root):
 
     manual = output(*inside, "zcat", "/usr/share/man/man1/warren.1.gz")
     check("messages" in manual and "\n.Nd " in manual and manual.count("EXIT STATUS") == 1, "the manual page is complete")
+    unit = output(*inside, "cat", "/usr/lib/systemd/user/warren-watch@.service")
+    check(unit.startswith("[Unit]") and "ExecStart=/usr/bin/warren watch" in unit, "the package has the unit of warren watch")
     completing = "source /usr/share/bash-completion/completions/warren && complete -p warren"
     check("warren" in output(*inside, "bash", "-c", completing), "bash loads the completions")
 

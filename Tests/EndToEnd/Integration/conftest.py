@@ -81,6 +81,12 @@ def pytest_runtest_call(item):
         signal.setitimer(signal.ITIMER_REAL, 0)
 
 
+@pytest.fixture(autouse=True)
+def own_state(tmp_path_factory, monkeypatch):
+    """No test starts from the history of another, or writes to that of the person who runs it."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
+
+
 @pytest.fixture
 def seed(pytestconfig):
     number = random.randrange(1 << 32) if pytestconfig.option.seed is None else pytestconfig.option.seed
@@ -180,3 +186,12 @@ def other_clients():
     folder = installed_packages(HERE / "requirements-long.txt", "python-long")
     sys.path.append(str(folder))
     return folder
+
+
+@pytest.fixture(scope="session")
+def promtool(tmp_path_factory):
+    """Debian 12's package is only unpacked, because installing it would start a server."""
+    folder = tmp_path_factory.mktemp("prometheus")
+    output("apt-get", "download", "prometheus=2.42.*", cwd=folder, seconds=600)
+    output("dpkg", "-x", next(folder.glob("prometheus_*.deb")), folder)
+    return folder / "usr/bin/promtool"

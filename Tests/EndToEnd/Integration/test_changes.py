@@ -215,36 +215,3 @@ def test_a_look_without_a_copy_warns_of_dead_letters_that_failed_more_often_than
     asked = place.messages("move", "dead", "--to", "other", "--only", "key=none", "--no-copy")
     assert "exceed the delivery limit of 20, it is dropped" in asked.stderr and "No copy is kept" in asked.stderr, asked
     assert place.ready("dead") == 1
-
-
-@on("4.3")
-@pytest.mark.parametrize("then, result", [
-    ("the worker comes back", "acks have resumed on jobs"),
-    pytest.param("the worker stays away", "jobs still lacks a consumer", marks=pytest.mark.long),
-    pytest.param("the queue is deleted", "its queues no longer exist", marks=pytest.mark.long),
-])
-def test_after_a_close_the_console_says_whether_the_acks_have_resumed(place, then, result):
-    def connect():
-        parameters = pika.URLParameters(f"{place.uri}?heartbeat=0")
-        parameters.client_properties = {"connection_name": "worker"}
-        return pika.BlockingConnection(parameters)
-
-    fill(place, "jobs", 3)
-    stuck = connect()
-    stuck.channel().basic_consume("jobs", lambda *_: None)
-    eventually(lambda: any(each["channel_details"].get("connection_name") for each in place.api("GET", "consumers")), "the consumer")
-    with Console(place.folder, place.binary, "--context", place.vhost) as console:
-        console.expect("Overview")
-        console.press("4")
-        console.expect("worker")
-        console.press("/worker\r", "x")
-        console.expect("Close connection", "restart")
-        console.press("y")
-        console.expect("waiting for its acks")
-        with connect() as connection:
-            channel = connection.channel()
-            if then == "the worker comes back":
-                channel.basic_ack(next(channel.consume("jobs"))[0].delivery_tag)
-            elif then == "the queue is deleted":
-                channel.queue_delete("jobs")
-            console.expect(result)

@@ -20,8 +20,8 @@ CHANGING = {
     "queues declare": [("QUEUE", "orders")], "queues purge": [("QUEUE", "orders")],
     "messages save": [("QUEUE", "orders"), ("FILE", "NEW")], "messages restore": [("FILE", "messages.jsonl")],
     "messages move": [("QUEUE", "orders"), "--to=other"], "messages convert": [("QUEUE", "orders")]}
-# These start a broker of their own, need none, or take it in another way. `record` has its file first.
-OTHERS = {"console", "demo", "serve", "record", "replay", "drill list", "drill run", "perf", "help"}
+# These start a broker of their own, need none, or take it in another way. `watch` outlasts failures, and `record` has its file first.
+OTHERS = {"console", "demo", "serve", "watch", "record", "replay", "drill list", "drill run", "perf", "help"}
 
 
 @pytest.fixture
@@ -83,9 +83,9 @@ def test_every_command_follows_the_same_rules(binary, warren, broker, tmp_path):
         for option in re.findall(r" (--[a-z-]+)", example[1]):
             words = [word for word in shlex.split(example[1])[1:3] if word.isalpha()]
             assert f"  {option}" in warren(*words, "--help").stdout, (name, option)
-        uses_amqp = name.startswith("messages ") or name in ("console", "record", "queues purge")
+        uses_amqp = name.startswith("messages ") or name in ("console", "watch", "record", "queues purge")
         assert ("  --amqp " in text) == uses_amqp, name
-        assert ("  --metrics " in text) == (name in ("console", "record", "check", "snapshot")), name
+        assert ("  --metrics " in text) == (name in ("console", "watch", "record", "check", "snapshot")), name
         assert everything[name] or ("  --log-file " in text and "  --log-level " in text), name
         if "  --fail-on" in text:
             assert "values: note, warning, critical, never" in " ".join(text.split()), name
@@ -265,12 +265,9 @@ def test_the_format_for_prometheus_has_no_counts_for_a_broker_that_was_not_read(
 
 
 @pytest.mark.long
-def test_promtool_accepts_the_format_for_prometheus(warren, broker, tmp_path):
-    # Debian 12's package is only unpacked, because installing it would start a server.
-    output("apt-get", "download", "prometheus=2.42.*", cwd=tmp_path, seconds=600)
-    output("dpkg", "-x", next(tmp_path.glob("prometheus_*.deb")), tmp_path / "prometheus")
+def test_promtool_accepts_the_format_for_prometheus(warren, broker, promtool):
     for done in metrics(warren, broker):
-        checked = subprocess.run([tmp_path / "prometheus/usr/bin/promtool", "check", "metrics"], input=done.stdout, capture_output=True, text=True)
+        checked = subprocess.run([promtool, "check", "metrics"], input=done.stdout, capture_output=True, text=True)
         assert done.stdout and checked.returncode == 0, checked
 
 

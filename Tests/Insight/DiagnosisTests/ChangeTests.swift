@@ -90,7 +90,7 @@ struct ChangeTests {
     func replaced() throws {
         func build(_ scene: inout Scene) {
             scene.overview["node"] = scene.time < 60 ? "rabbit@3f2a" : "rabbit@9c1e"
-            if scene.time < 60 { scene.queue("orders") }
+            if scene.time < 60 { scene.queue("orders") } else { scene.clusterID = "second" }
         }
         var watch = try Watch(minutes: 60, build)
         #expect(watch.alarms == ["critical node-replaced rabbit@9c1e"] && watch.changes.isEmpty)

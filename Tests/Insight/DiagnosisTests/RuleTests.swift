@@ -425,7 +425,15 @@ private let clients: [Situation] = [
         $0.exchange(
             "events", "fanout", to: $1 < 100 ? ["mailer", "ledger"] : ["ledger"], in: $1, out: $1 + min($1, 100))
     },
-    Situation("an operator unbinds a queue before it is retired") {
+    Situation("an operator unbinds an idle queue before it is retired") {
+        $0.consumed("mailer", acked: 100)
+        $0.queue("ledger", acked: $1)
+        $0.exchange("events", "fanout", to: $1 < 100 ? ["mailer", "ledger"] : ["ledger"], in: $1, out: $1)
+    },
+    Situation(
+        "a queue with steady traffic is unbound", "warning not-recovered mailer",
+        saying: "nothing has been published to it since it was unbound"
+    ) {
         $0.consumed("mailer", acked: min($1, 100))
         $0.queue("ledger", acked: $1)
         $0.exchange(

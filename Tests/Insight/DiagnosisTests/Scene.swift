@@ -1,4 +1,5 @@
 import Foundation
+import Testing
 import WarrenBasics
 import WarrenManagementModel
 
@@ -22,7 +23,8 @@ struct Scene {
     /// Seconds since the first look.
     let time: Int
     var nodes = [NodeReport(Scene.node("mq-1"), state: .running)]
-    var overview: Fields = ["message_stats": .object(["publish": 0])]
+    var overview: Fields = ["node": "mq-1", "message_stats": .object(["publish": 0])]
+    var clusterID = "first"
     var vhostCounts: [String: Int] = [:]
     var policies: [PolicyInfo] = []
     /// They replace the empty lists that a scene has otherwise, and may be failures.
@@ -189,7 +191,7 @@ struct Scene {
             if case .resources = reading { return nil }
             return reading.source
         }
-        return own.filter { !replaced.contains($0.source) } + readings
+        return own.filter { !replaced.contains($0.source) } + readings + [.clusterID(clusterID)]
     }
 }
 
@@ -200,12 +202,30 @@ struct Watch {
     /// Every alarm that has begun, as in ``alarms``, in order.
     private(set) var raised: [String] = []
 
-    init(version: String = "4.3.6", findsCauses: Bool = true, findsQueueUses: Bool = false, maxWaits: [MaxWait] = []) {
-        diagnosis = Diagnosis(maxWaits: maxWaits)
+    /// Seconds since 1970 at the first look.
+    let wallClock: Seconds
+
+    init(
+        version: String = "4.3.6", findsCauses: Bool = true, findsQueueUses: Bool = false, maxWaits: [MaxWait] = [],
+        wallClock: Seconds = 0
+    ) {
+        self.wallClock = wallClock
+        diagnosis = Diagnosis(maxWaits: maxWaits, wallClock: wallClock)
         diagnosis.findsCauses = findsCauses
         diagnosis.findsQueueUses = findsQueueUses
         diagnosis.record(.broker(BrokerProfile(EndpointCapabilities(product: .rabbitMQ, version: version))), at: 0)
     }
+
+    /// A new run that starts from what `earlier` knew, `gap` seconds after its last look. Its clock starts at 0.
+    init(after earlier: Watch, gap: Int) throws {
+        let wallClock = earlier.wallClock + Seconds(earlier.time - 10 + gap)
+        self.init(wallClock: wallClock)
+        let knowledge = try #require(earlier.diagnosis.knowledge)
+        let saved = try JSONEncoder().encode(knowledge.lasting)
+        diagnosis.restore(try JSONDecoder().decode(Knowledge.self, from: saved))
+    }
+
+    mutating func intervene(_ change: Intervention) { diagnosis.record(.intervention(change), at: Seconds(time)) }
 
     /// Watches from the start for some minutes.
     init(minutes: Int, version: String = "4.3.6", _ build: (inout Scene) throws -> Void) throws {
@@ -242,7 +262,7 @@ extension DetailRequest {
     fileprivate var isForPast: Bool {
         switch self {
         case .queue, .channelPast, .vhostPast, .nodePast: true
-        case .channel, .links, .userConnections, .channelCount, .writeAheadLog, .nodeCounters: false
+        case .channel, .links, .userConnections, .channelCount, .writeAheadLog, .nodeCounters, .clusterID: false
         }
     }
 }

@@ -10,15 +10,20 @@ import WarrenManagementModel
     /// Who uses the broker, and which nodes lead its six queues.
     private struct Scene {
         var clients = ["checkout", "worker", "worker"]
-        var consumers = 2
-        var isPublished = true
+        /// What the diagnosis misses on the first queue.
+        var missing: [Activity.Kind] = []
         var leaders = ["a", "b", "c", "a", "b", "c"]
 
+        var absences: [Absence] {
+            let failure = Disruption(event: .nodeFailure("b"), began: 60, ended: 61)
+            return missing.map {
+                Absence(
+                    queue: QueueID(vhost: "/", name: "q0"), kind: $0, disruption: failure, stoppedAt: 60, clients: [])
+            }
+        }
+
         var readings: [Reading] {
-            var queues = leaders.enumerated().map { QueueInfo.placed("q\($0)", .quorum, on: [$1]) }
-            queues[0].consumers = consumers
-            queues[0].messageStats = MessageStats()
-            queues[0].messageStats?.publish = Measured(100, rate: isPublished ? 5 : 0)
+            let queues = leaders.enumerated().map { QueueInfo.placed("q\($0)", .quorum, on: [$1]) }
             let connections = clients.enumerated().map { place, name in
                 var connection = ConnectionInfo(name: "socket \(place)")
                 connection.clientProperties = ["connection_name": .string(name)]
@@ -44,7 +49,7 @@ import WarrenManagementModel
             var scene = Scene()
             change(&scene, time)
             for reading in scene.readings { watch.record(reading, at: now) }
-            state.aftermath = watch.evaluate(state, at: now)
+            state.aftermath = watch.evaluate(state, absences: scene.absences, at: now)
         }
         return state.aftermath.text
     }
@@ -52,11 +57,11 @@ import WarrenManagementModel
     @Test("it names the clients, the consumers and the publishing that have not returned")
     func missing() {
         let text = text(at: 100) { scene, time in
-            if time > 60 { scene = Scene(clients: ["worker"], consumers: 1, isPublished: false) }
+            if time > 60 { scene = Scene(clients: ["worker"], missing: [.consumers, .traffic]) }
         }
         #expect(
             text
-                == "checkout and worker have not reconnected. Consumers are missing on q0 (1 of 2). Publishing to q0 has not resumed."
+                == "checkout and worker have not reconnected. Consumers are missing on q0. Publishing to q0 has not resumed."
         )
     }
 
@@ -71,7 +76,7 @@ import WarrenManagementModel
     )
     func laterChanges() {
         let text = text(at: 200) { scene, time in
-            if time > 120 { scene = Scene(clients: [], consumers: 0, isPublished: false) }
+            if time > 120 { scene.clients = [] }
         }
         #expect(text == "All clients are back (3 connections).")
     }

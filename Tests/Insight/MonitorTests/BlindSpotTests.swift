@@ -73,7 +73,7 @@ struct Handicap: Sendable, CustomTestStringConvertible {
             "consumers", "queues/", "channels/", "connections/", "vhosts/", "nodes/", "whoami", "policies",
             "operator-policies",
             "bindings", "vhost-limits", "user-limits", "shovels", "parameters", "parameters/", "federation-links",
-            "stream/", "health/", "auth/",
+            "stream/", "health/", "auth/", "global-parameters",
         ]
     static let all = kinds.flatMap { kind in Fault.allCases.map { Handicap(kind: kind, fault: $0) } }
 

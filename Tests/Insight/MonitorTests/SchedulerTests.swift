@@ -207,9 +207,7 @@ import WarrenManagementModel
         }
         let asked = rig.run(until: 10)
         #expect(asked.count { if case .histories = $0 { true } else { false } } == 1)
-        #expect(
-            asked.count { if case .object(let request) = $0 { request != .nodeCounters } else { false } }
-                == (fails ? 30 : 0))
+        #expect(asked.count { if case .object(.queue) = $0 { true } else { false } } == (fails ? 30 : 0))
         #expect(verdict.alarms.count == 30)
     }
 }

@@ -76,7 +76,7 @@ import WarrenManagementModel
         var rig = MonitorRig(.rabbit, diagnosis: options)
         rig.queues = (0..<600).map { QueueInfo("q\($0)", ready: $0 % 2) }
         let counts = [4.0, 9].map {
-            rig.run(until: $0).count { if case .object(let request) = $0 { request != .nodeCounters } else { false } }
+            rig.run(until: $0).count { if case .object(.queue) = $0 { true } else { false } }
         }
         #expect(counts == (isHurried ? [300, 0] : [160, 40]))
         #expect(rig.state.problems.notChecked.contains { $0.isInProgress } == !isHurried)

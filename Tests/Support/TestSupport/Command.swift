@@ -9,7 +9,7 @@ public struct Command: Sendable {
     /// Its exit code, or the negated signal that ended it.
     public let status: Int32
 
-    /// Runs a command found by `PATH` and waits for it.
+    /// Runs a command found by `PATH` and waits for it. By default it has a state directory of its own.
     public static func run(
         _ command: [String], input: Data? = nil, environment: [String: String] = [:]
     ) throws -> Command {
@@ -17,7 +17,7 @@ public struct Command: Sendable {
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
         let status = try SpawnedProcess(
-            command, environment: environment,
+            command, environment: ["XDG_STATE_HOME": folder.path].merging(environment) { $1 },
             input: handle(folder.appending(path: "in"), input ?? Data(), reading: true),
             output: handle(folder.appending(path: "out"), Data(), reading: false),
             errors: handle(folder.appending(path: "err"), Data(), reading: false)

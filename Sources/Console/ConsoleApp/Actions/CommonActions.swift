@@ -48,7 +48,7 @@ extension ConsoleState {
             // If the screen shows an earlier state, the key returns to live data. If not, it pauses or resumes polling.
             let wasShowingPast = leavePast()
             return wasShowingPast ? [] : [.monitor(.pause(!monitor.isPaused))]
-        case .past, .future: travel(action == .past ? -1 : 1)
+        case .past, .future: return travel(action == .past ? -1 : 1)
         case .faster: playback?.speedUp()
         case .savePast: return savePast()
         case .copy: return copyName()

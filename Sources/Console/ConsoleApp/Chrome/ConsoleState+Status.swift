@@ -35,15 +35,4 @@ extension ConsoleState {
         let hadTimeToRead = now - statusAt >= Self.statusReadingTime
         return hadTimeToRead && !isImportant
     }
-
-    /// Shows a waiting follow-up, if the status line is free. After a bulk change, one failure must not get lost among
-    /// many successes, so bad news goes first and good news never replaces it.
-    mutating func showNextFollowUp() {
-        guard !waitingFollowUps.isEmpty, isStatusLineFree else { return }
-        if let index = waitingFollowUps.firstIndex(where: \.isBadNews) {
-            status = waitingFollowUps.remove(at: index)
-        } else if shownStatus?.isBadNews != true {
-            status = waitingFollowUps.removeFirst()
-        }
-    }
 }

@@ -207,6 +207,8 @@ extension Header {
             return Piece(
                 text: time + (playback.isPlaying ? " ×\(playback.speed)" : " paused"), role: .badge, isBadge: true)
         }
+        // An outage in the past must not look like one that is going on.
+        if state.past.shownTime != nil, let paused = pausedStatus(state, ageText: ageText) { return paused }
         switch state.monitor.status {
         case .unreachable: return Piece(text: "✖ unreachable" + ageText, role: .critical)
         case .refused: return Piece(text: "✖ refused", role: .critical)
@@ -218,6 +220,9 @@ extension Header {
 
     /// The status while the screen shows the past or is not refreshed; nil otherwise.
     private static func pausedStatus(_ state: ConsoleState, ageText: String) -> Piece? {
+        if state.past.isVisiting {
+            return Piece(text: "paused \(state.clock.dayAndTime(state.monitor.wallTime))", role: .badge, isBadge: true)
+        }
         if let time = state.past.shownTime {
             return Piece(text: "paused -\(Figures.age(max(.zero, state.now - time)))", role: .badge, isBadge: true)
         }

@@ -45,6 +45,8 @@ extension Command {
         let argument = String(rest.reversed().drop(while: \.isWhitespace).reversed())
         // As in vi, `:q!` quits without asking.
         if name == "q!", argument.isEmpty { return .quitNow }
+        // A time by itself is short for `:goto`.
+        if argument.isEmpty, let seconds = LocalClock.secondsOfDay(String(name)) { return .goto(seconds) }
         let entry = try CommandTable.entry(named: String(name))
         let action = Action.named(entry.name)
         if argument.isEmpty {

@@ -43,7 +43,7 @@ extension ConsoleState {
         case .interval(let interval):
             status = .note("refresh every \(Figures.age(interval)); remote lists at most every 5 s")
             return [.monitor(.setInterval(interval))]
-        case .goto(let seconds): travel(toTimeOfDay: seconds)
+        case .goto(let seconds): return travel(toTimeOfDay: seconds)
         case .unlock(let name): unlock(name)
         case .fault(let fault):
             guard let reason = refusalInAnyPanel(of: .faultMenu) else {

@@ -4,6 +4,7 @@ import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenMonitor
 import WarrenPanelKit
+import WarrenRecording
 import WarrenTerminal
 
 /// An input to ``ConsoleState/update(_:at:)``: something the user did, new data from the broker, the result of an
@@ -33,6 +34,10 @@ indirect enum ConsoleEvent: Sendable {
     case news([PanelEffect])
     /// The action log has moves that did not finish because an earlier console process was killed.
     case interrupted([ActionRecord])
+    /// The events of earlier runs have been read from the history.
+    case earlierEvents([LoggedEvent])
+    /// The history has been searched for a moment; nil if it has none.
+    case found(HistorySearch, BrokerHistory.Find?)
     /// An action that does not change the broker has succeeded.
     case done(String)
     /// An error that does not belong to a change, but that the user should know.

@@ -7,6 +7,7 @@ import WarrenMessagesModel
 import WarrenMonitor
 import WarrenPanelKit
 import WarrenQueuePanels
+import WarrenRecording
 import WarrenTerminal
 
 /// The console's event loop. It waits for input and for replies from brokers, passes them to each broker's
@@ -167,22 +168,19 @@ private final class OpenBroker {
         settings.actionLog = options.actionLog
         let client = PollingClient(
             endpoints: broker.endpoints, interval: broker.interval, visible: PanelID.overview.resources,
-            queues: settings.queues, diagnosis: settings.diagnosis
+            queues: settings.queues, diagnosis: settings.diagnosis.recalling(settings.history)
         ) {
             mailbox.post(latest: .monitor($0))
         }
         let monitor = MonitorState(endpoints: broker.endpoints.map(\.address), queues: settings.queues)
         state = ConsoleState(settings: settings, monitor: monitor, size: screen.size, panel: options.panel)
         state.glyphs = screen.glyphs
+        let history = settings.history.map { HistoryWriter($0) { mailbox.post(.trouble($0)) } }
         session = Session(
             screen: screen, broker: broker, client: client, mailbox: mailbox, actionLog: options.actionLog,
             directory: directory, brokersByURL: options.otherBrokers, scratchDrills: options.drills,
-            recorder: Recorder(events: EventFile(beside: options.actionLog)))
-        do {
-            try state.restoreEvents(from: EventFile(beside: options.actionLog))
-        } catch {
-            mailbox.post(.trouble("earlier events cannot be read: \(error.systemReason)"))
-        }
+            recorder: Recorder(history: history))
+        if settings.history != nil { Task { [settings] in mailbox.post(.earlierEvents(settings.earlierEvents())) } }
         polling = Task { await client.run() }
         broker.tunnel?.report { mailbox.post(ConsoleEvent($0)) }
         for effect in state.restore(from: PreferencesFile(beside: options.actionLog)) { session.run(effect, &state) }

@@ -180,6 +180,10 @@ struct Session {
         case .request(let request): request.base.send(services)
         case .edit(let text, let isJSON): runEditor(on: text, isJSON: isJSON, &state)
         case .copy, .export, .save, .redraw, .suspend: terminalSession?.run(effect)
+        case .search(let search):
+            Task { [mailbox, history = broker.settings.history] in
+                mailbox.post(.found(search, history?.find(search.moment)))
+            }
         case .openContext(let ticket, let name, let login): openContext(name, login: login, ticket)
         case .showContext(let name): wantedContext = name
         case .notify(let notice): notify(notice)

@@ -3,6 +3,7 @@ package import WarrenConfig
 package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit
+package import WarrenRecording
 
 /// The initial settings of a console, from the command line and the configuration files.
 @dynamicMemberLookup
@@ -21,6 +22,8 @@ package struct ConsoleSettings: Sendable {
     /// How to notify the user of a new problem; nil for no notifications.
     package var notify: Notify?
     package var diagnosis = DiagnosisOptions()
+    /// Where the broker's past is kept; nil if it is not.
+    package var history: BrokerHistory?
     /// Whether an embedded broker has a data directory that outlasts the console.
     package var keepsData = false
     /// Whether a guided tour leads through the panels.

@@ -53,8 +53,6 @@ package struct ConsoleState: PanelContext {
     package var status: StatusMessage? { didSet { statusAt = now } }
     /// When the status message appeared.
     private(set) var statusAt: Duration = .zero
-    /// Later results of earlier changes that wait for the status line, the oldest first.
-    var waitingFollowUps: [StatusMessage] = []
     /// The bulk change in progress, whose steps are sent one at a time; nil if there is none.
     @Indirect var bulkRun: BulkRun?
     /// The changes that were sent and not answered, the oldest first.
@@ -87,6 +85,8 @@ package struct ConsoleState: PanelContext {
     var showsAllColumns = false
     /// Earlier states of the monitor, so that the user can go back in time.
     @Indirect var past = StateHistory()
+    /// The moment that is being read from the broker's history.
+    var pendingSearch: HistorySearch?
     /// Nil unless the console plays a recording.
     var playback: Playback?
     @Indirect var follower = ScreenFollower()

@@ -30,6 +30,8 @@ indirect enum Effect: Hashable, Sendable {
     /// Write the console's recent history to a new file; answer with ``ConsoleEvent/done(_:)`` or
     /// ``ConsoleEvent/trouble(_:)``.
     case save(SavePast)
+    /// Search the broker's history for a moment; answer with ``ConsoleEvent/found(_:_:)``.
+    case search(HistorySearch)
     /// Open this context and wait until it answers; answer with ``ConsoleEvent/contextOpened(_:_:)``.
     case openContext(Ticket, String, Login?)
     /// Switch the screen to the context with this name, which must already be open.

@@ -184,12 +184,7 @@ extension Snapshot {
     init(of monitor: MonitorState, settings: ConsoleSettings, size: Size, panel: PanelID = .queues) {
         var state = ConsoleState(settings: settings, monitor: monitor, size: size, panel: panel)
         state.isSnapshot = true
-        if panel == .events, let log = settings.actionLog {
-            do { try state.restoreEvents(from: EventFile(beside: log)) } catch {
-                _ = state.refuse("Earlier events cannot be read: \(error.systemReason)")
-            }
-            state.updateList(of: .events)
-        }
+        if panel == .events { state.restore(settings.earlierEvents()) }
         self.init(state: state, text: state.render().text)
     }
 }

@@ -7,6 +7,13 @@ import WarrenQueuePanels
 import WarrenRecording
 import WarrenReports
 
+/// A moment that the user wants to see, and that only the broker's history on disk can have.
+struct HistorySearch: Hashable, Sendable {
+    let moment: BrokerHistory.Search
+    /// The panel to show it in; nil for the open one.
+    var panel: PanelID?
+}
+
 /// Going back and forward in time.
 extension ConsoleState {
     /// If the user asks for a time that is at most this far outside the stored history, the oldest or the newest state
@@ -76,51 +83,75 @@ extension ConsoleState {
     }
 
     /// Shows the state of the previous refresh (`step` is -1) or of the next one (`step` is 1).
-    mutating func travel(_ step: Int) {
-        guard let state = past.step(step, from: monitor) else {
+    mutating func travel(_ step: Int) -> [Effect] {
+        if let state = past.step(step, from: monitor) {
+            stopAndShow(state)
+        } else if settings.history != nil, step < 0 || past.isVisiting {
+            let time = monitor.wallTime
+            return search(HistorySearch(moment: step < 0 ? .lastBefore(time) : .firstFrom(time.nextUp)))
+        } else {
             let noLaterData = playback == nil ? "Already live" : "End of the recording"
             status = .note(step < 0 ? "No older data" : noLaterData)
-            return
         }
-        stopAndShow(state)
+        return []
     }
 
-    /// Shows the state at `time`, in seconds since 1970. With `orLater`, shows the first state at or after that time.
-    /// Returns false if the history does not cover the time.
-    mutating func travel(to time: Double, orLater: Bool = false) -> Bool {
+    /// Shows the state at `time`, in seconds since 1970, and opens `panel`. With `orLater`, shows the first state at or
+    /// after that time.
+    mutating func travel(to time: Double, orLater: Bool = false, showing panel: PanelID? = nil) -> [Effect] {
         past.finishPendingMoment()
-        let monitorStart = monitor.wallClock
-        let sinceStart = Milliseconds(seconds: time - monitorStart)
-        // This turns a time before the start into zero, so the guard below checks for such a time separately.
-        let targetTime = Duration(recorded: sinceStart)
-        guard let oldestTime = past.moments.first?.state.time, let newestTime = past.moments.last?.state.time else {
-            return false
+        let times = past.moments.map(\.state.wallTime)
+        let tolerance = Self.travelTolerance / .seconds(1)
+        // The history on disk is the better source for a time before this run, however near.
+        let start = max(liveMonitor.wallClock, (times.first ?? .infinity) - tolerance)
+        if time < start, settings.history != nil {
+            // A recording rounds the time of a moment down to a millisecond, but not that of its event.
+            return search(HistorySearch(moment: orLater ? .firstFrom(time - 0.002) : .at(time), panel: panel))
         }
-        guard time >= monitorStart, targetTime >= oldestTime - Self.travelTolerance,
-            targetTime <= newestTime + Self.travelTolerance
-        else {
-            let ends = [oldestTime, newestTime].map { clock.time(monitorStart + $0 / .seconds(1)) }
-            status = .note("Data is only available from \(ends[0]) to \(ends[1]).")
-            return false
+        guard let oldestTime = times.first, let newestTime = times.last else { return [] }
+        guard time >= start, time <= newestTime + tolerance else {
+            status = .note("Data is only available from \(clock.time(oldestTime)) to \(clock.time(newestTime)).")
+            return []
         }
-        let indexAtOrAfter = orLater ? past.moments.firstIndex { $0.state.time >= targetTime } : nil
-        let indexAtOrBefore = past.place(at: targetTime)
+        let indexAtOrAfter = orLater ? times.firstIndex { $0 >= time } : nil
+        let indexAtOrBefore = times.lastIndex { $0 <= time } ?? 0
         stopAndShow(past.show(indexAtOrAfter ?? indexAtOrBefore, from: monitor))
-        return true
+        return panel.map { show($0) } ?? []
     }
 
     /// Shows the state at the most recent occurrence of a time of day, given in seconds since local midnight.
-    mutating func travel(toTimeOfDay seconds: Int) {
-        // All these values are in seconds. A local time is a time since 1970 plus the offset from UTC.
-        let offset = settings.utcOffset / .seconds(1)
-        let monitorStart = monitor.wallClock
-        let newestTime = monitorStart + (past.moments.last?.state.time ?? now) / .seconds(1)
+    mutating func travel(toTimeOfDay seconds: Int) -> [Effect] {
+        let newestTime = past.moments.last?.state.wallTime ?? wallTime
         // `travel(to:)` accepts a time just after the newest state, so the history counts as ending that much later.
-        let localEnd = newestTime + offset + Self.travelTolerance / .seconds(1)
-        let secondsPerDay = 86_400.0
-        // Use the day on which the history ends or, if it ends before that time of day, the day before.
-        let localMidnight = ((localEnd - Double(seconds)) / secondsPerDay).rounded(.down) * secondsPerDay
-        _ = travel(to: localMidnight + Double(seconds) - offset)
+        return travel(to: clock.lastMoment(showing: seconds, before: newestTime + Self.travelTolerance / .seconds(1)))
+    }
+
+    private mutating func search(_ search: HistorySearch) -> [Effect] {
+        pendingSearch = search
+        status = .note("Reading the history…")
+        return [.search(search)]
+    }
+
+    /// Shows the moment that a search has found. One of this run comes from memory instead, which has more of them.
+    mutating func finish(_ search: HistorySearch, with find: BrokerHistory.Find?) -> [Effect] {
+        guard pendingSearch == search else { return [] }
+        pendingSearch = nil
+        past.finishPendingMoment()
+        if case .firstFrom(let time) = search.moment, let ownStart = past.moments.first?.state.wallTime,
+            find?.time ?? .infinity >= ownStart
+        {
+            return travel(to: max(time, ownStart), orLater: true, showing: search.panel)
+        }
+        guard let find else {
+            status = .note("The history has no data from before that time.")
+            return []
+        }
+        stopAndShow(past.visit(find.past, at: find.index, from: monitor))
+        if find.isBeforeGap {
+            status = .note(
+                "That time was not watched. This is the last state before it; \(keyName(of: .pause)) returns.")
+        }
+        return search.panel.map { show($0) } ?? []
     }
 
     /// Shows a state, pauses a replay there, and tells the user which keys move through time.

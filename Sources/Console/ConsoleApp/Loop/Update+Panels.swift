@@ -51,7 +51,6 @@ extension ConsoleState {
             return apply(effects)
         case .status(let message): status = message
         case .appendToStatus(let text): status?.text += text
-        case .followUp(let message): waitingFollowUps.append(message)
         case .dialog(let next?): dialog = next
         case .dialog(nil): closeDialog()
         case .form(let form): open(form)
@@ -62,9 +61,7 @@ extension ConsoleState {
         case .open(let ref): return open(ref)
         case .enter(let panel, let ref): return enter(panel, at: ref)
         case .reveal(let ref): return reveal(ref)
-        case .travel(let time, let panel):
-            let isTimeInHistory = travel(to: time, orLater: true)
-            return isTimeInHistory ? show(panel) : []
+        case .travel(let time, let panel): return travel(to: time, orLater: true, showing: panel)
         case .perform(let action): return perform(action)
         case .pickVhost(let vhost): return pick(vhost: vhost)
         case .sort(let key): return sort(byKey: key)

@@ -36,7 +36,11 @@ extension ConsoleState {
         stopBulk(afterPause: elapsed)
         // Advance a replay, if one is playing.
         play(for: elapsed)
-        if event.isUserInput { inputAt = self.now }
+        if event.isUserInput {
+            inputAt = self.now
+            // The user has moved on, so a moment that is still being read must not take over the screen.
+            pendingSearch = nil
+        }
         var effects = handle(event)
         effects += finishEvent()
         effects += advanceTour()
@@ -66,11 +70,16 @@ extension ConsoleState {
             if consoleOrder.kind == .purge, case .success = result {
                 effects.append(.monitor(.purged(consoleOrder.target)))
             }
+            if case .success = result {
+                effects += consoleOrder.operations.compactMap(\.intervention).map { .monitor(.intervened($0)) }
+            }
             effects += finishChange(consoleOrder, result)
         case .surprised(let consoleOrder, let surprise): effects += askAgain(about: consoleOrder, surprise)
         case .verified(let consoleOrder, let isDone): effects += recordVerification(of: consoleOrder, isDone: isDone)
         case .news(let news): effects += apply(news)
         case .interrupted(let moves): status = .interrupted(moves)
+        case .earlierEvents(let events): restore(events)
+        case .found(let search, let find): effects += finish(search, with: find)
         case .trouble(let text): status = StatusMessage(outcome: .failed, text: text)
         case .done(let text): status = .note(text)
         case .tick: break
@@ -179,7 +188,6 @@ extension ConsoleState {
         var effects = follower.follow(state).map(Effect.monitor)
         for panel in PanelID.inBackground { effects += afterEvent(in: panel) }
         effects += ringBell()
-        showNextFollowUp()
         effects += checkUnknownResults() + requestFormPreview()
         effects += refreshConfirmation()
         return effects
@@ -272,5 +280,16 @@ extension ConsoleState {
     /// Closes the detail of an object that is gone.
     private mutating func closeDetail(of ref: ObjectRef) {
         if self[ref.panel].opened == ref { self[ref.panel].opened = nil }
+    }
+}
+
+extension BrokerOperation {
+    /// What the diagnosis must be told about this operation; nil if the broker's lists show it well enough.
+    fileprivate var intervention: Intervention? {
+        switch self {
+        case .deleteQueue(let id): .deletedQueue(id)
+        case .closeConnection(let name): .closedConnection(name)
+        default: nil
+        }
     }
 }

@@ -8,7 +8,7 @@ import WarrenManagementModel
 package struct PreferencesFile: Sendable {
     package let file: URL
 
-    package init(beside log: ActionLog) { file = log.file.deletingLastPathComponent().appending(path: "console.json") }
+    package init(beside log: ActionLog) { file = log.directory.appending(path: "console.json") }
 
     private var path: String { file.path(percentEncoded: false) }
 

@@ -9,7 +9,7 @@ import WarrenReports
 
 /// Decides when to notify the user of problems. The diagnosis decides when problems begin and end.
 ///
-/// - A problem that existed before the console connected is not reported.
+/// - A problem that existed before the console connected is not reported, unless `reportsExisting` is set.
 /// - A problem is reported once, and again if it becomes critical or returns after more than ``memory``.
 /// - New problems are collected until none has appeared for one refresh, and are then reported together. A problem that
 ///   has ended by then is not reported.
@@ -63,10 +63,18 @@ struct Bell: Sendable {
     private var appeared: (first: Duration, last: Duration)?
     private var notifiedAt: Duration?
 
-    /// Nil if notifications are off.
+    private let reportsExisting: Bool
+
+    init(reportsExisting: Bool) { self.reportsExisting = reportsExisting }
+
+    /// The bell of a console; nil if notifications are off.
     init?(_ notify: Notify?) {
         guard let notify, notify.isOn else { return nil }
+        self.init(reportsExisting: false)
     }
+
+    /// Lets a problem of the broker on the screen be reported again as soon as it returns.
+    mutating func forget(_ key: Problem.Key) { sources[nil]?.known[key] = nil }
 
     /// Whether there are new problems that have not been reported yet.
     var hasWaiting: Bool { appeared != nil }
@@ -91,7 +99,8 @@ struct Bell: Sendable {
         let newlyWaiting = source.waiting.filter { !alreadyWaiting.contains($0.problem.key) }
         for line in newlyWaiting {
             let isFirstObservation = sources[context] == nil
-            if isFirstObservation || Self.existedBeforeConnecting(line.problem, to: source, at: now) {
+            let existed = isFirstObservation || Self.existedBeforeConnecting(line.problem, to: source, at: now)
+            if existed, !reportsExisting {
                 // Treat the problem as already reported.
                 source.known[line.problem.key] = (line.severity, now)
             } else {

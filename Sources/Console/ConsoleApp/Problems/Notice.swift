@@ -2,14 +2,23 @@ import WarrenBasics
 import WarrenConfig
 import WarrenDiagnosis
 import WarrenManagementModel
+import WarrenRecording
 import WarrenReports
 
 /// A notification about problems that appeared together, in the form that is passed to the user's notification command.
 /// Its text contains no control characters.
 struct Notice: Hashable, Sendable {
+    /// The raw values are those of `WARREN_EVENT`.
+    enum Kind: String {
+        case problem, ended
+        /// The broker cannot be checked, or can be again.
+        case unknown, known
+    }
+
     private static let maxLines = 50
     private static let maxLineLength = 300
 
+    let kind: Kind
     /// The contexts that have the problems.
     let contexts: [String]
     /// The number of problems, including those beyond the limit of ``lines``.
@@ -23,13 +32,35 @@ struct Notice: Hashable, Sendable {
     /// Nil without problems. `currentContext` names the context on the screen.
     init?(_ problems: [Bell.Call], on currentContext: String) {
         guard !problems.isEmpty else { return nil }
+        kind = .problem
         contexts = Set(problems.map { $0.context ?? currentContext }).sorted()
         count = problems.count
         lines = problems.prefix(Self.maxLines).map { call in
-            let sentences = call.line.problems.prefix(2).map(\.sentence).joined(separator: " ")
-            let line = "\(call.context ?? currentContext): \(sentences)"
-            return String(line.visible.unicodeScalars.prefix(Self.maxLineLength))
+            Self.line(
+                call.line.problems.prefix(2).map(\.sentence).joined(separator: " "), on: call.context ?? currentContext)
         }
+    }
+
+    /// `texts` must not be empty.
+    init(_ kind: Kind, _ texts: [String], on context: String) {
+        self.kind = kind
+        contexts = [context]
+        count = texts.count
+        lines = texts.prefix(Self.maxLines).map { Self.line($0, on: context) }
+    }
+
+    private static func line(_ text: String, on context: String) -> String {
+        String("\(context): \(text)".visible.unicodeScalars.prefix(maxLineLength))
+    }
+
+    var isGoodNews: Bool { kind == .ended || kind == .known }
+
+    /// The event that says so if the verdict has stayed unknown. Problems have events of their own.
+    func event(at time: Double) -> LoggedEvent? {
+        guard kind == .unknown || kind == .known else { return nil }
+        let text = String(lines[0].trimmingPrefix(contexts[0] + ": "))
+        return LoggedEvent(
+            time: time, kind: .console, level: isGoodNews ? .good : .warning, subject: "broker", text: text)
     }
 
     /// The user's notification command, with the problems in its environment and on its standard input; nil if no
@@ -41,8 +72,9 @@ struct Notice: Hashable, Sendable {
         // Keep secrets from the command. A nil value removes the variable from its environment.
         for name in notify.secretVariables { command.variables.updateValue(nil, forKey: name) }
         command.input = (lines + rest).joined(separator: "\n") + "\n"
+        command.variables["WARREN_EVENT"] = kind.rawValue
         command.variables["WARREN_SUMMARY"] = summary
-        command.variables["WARREN_PROBLEMS"] = "\(count)"
+        command.variables["WARREN_PROBLEMS"] = "\(kind == .problem ? count : 0)"
         command.variables["WARREN_CONTEXTS"] = contexts.joined(separator: " ")
         return command
     }

@@ -2,30 +2,41 @@ import Foundation
 import WarrenChanges
 import WarrenConsoleKit
 import WarrenManagementModel
+import WarrenMonitor
 import WarrenOverviewPanels
 import WarrenPanelKit
 import WarrenRecording
 import WarrenReports
 
-/// Writes what a console has seen to disk: its events, and the recording if there is one.
+/// Writes what a console or a watcher has seen to disk: to the broker's history, and to a recording.
 struct Recorder {
-    /// Nil if events are not kept.
-    var events: EventFile?
+    /// Each is nil if it is not kept.
+    var history: HistoryWriter?
     var writer: RecordingWriter?
+    /// The time of the last state that the history has got.
+    private(set) var savedAt: Duration?
 
-    /// Writes the events and states that have not been saved yet. With `isLast`, it also writes the newest state and
-    /// closes the recording.
+    /// Writes the newest state, and the events and the moments that have not been saved yet.
     ///
-    /// - Throws: If a file cannot be written. That file is not used again, so each failure is thrown only once.
+    /// - Throws: If the recording cannot be written. It ends then, so that is thrown only once.
+    mutating func save(_ state: MonitorState, _ past: StateHistory, _ events: [LoggedEvent], of broker: String) throws {
+        if state.time != savedAt || !events.isEmpty { history?.add(state, events) }
+        savedAt = state.time
+        let writer = writer.take()
+        try writer?.add(past, events, of: broker)
+        self.writer = writer
+    }
+
+    /// With `isLast`, it also writes the newest state as a moment, and closes the files.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) throws {
-        let newEvents = state.eventHistory.takeUnsaved()
         if isLast { state.past.finishPendingMoment() }
-        defer { if isLast { writer?.close() } }
-        try writer?.add(state.past, newEvents, of: state.brokerName)
-        // `take()` sets `events` to nil. It is set again only after a successful write, so a failing file is dropped.
-        guard !newEvents.isEmpty, let file = events.take() else { return }
-        try file.append(newEvents, of: state.brokerName)
-        events = file
+        defer { if isLast { close() } }
+        try save(state.liveMonitor, state.past, state.eventHistory.takeUnsaved(), of: state.brokerName)
+    }
+
+    func close() {
+        history?.close()
+        writer?.close()
     }
 }
 
@@ -61,9 +72,10 @@ extension ConsoleState {
         set { self[EventsPanel.self].history = newValue }
     }
 
-    /// Loads the events of earlier runs. The demo skips this, because each demo starts a new broker.
-    mutating func restoreEvents(from file: EventFile) throws {
-        if !settings.hasTour { eventHistory.restore(try file.load(of: brokerName)) }
+    /// Inserts the events of earlier runs.
+    mutating func restore(_ events: [LoggedEvent]) {
+        eventHistory.restore(events)
+        updateList(of: .events)
     }
 
     /// Adds an event for a change that the user made or attempted.
@@ -77,5 +89,14 @@ extension ConsoleState {
             event.text += error.leavesResultUnknown ? "; the result is unknown" : "; it failed"
         }
         eventHistory.add([event])
+    }
+}
+
+extension ConsoleSettings {
+    /// The events of earlier runs, with the gaps up to now. It reads files, so it may take a moment.
+    func earlierEvents() -> [LoggedEvent] {
+        history?.events(
+            until: Date().timeIntervalSince1970, limit: EventHistory.maxEvents, on: LocalClock(offset: utcOffset))
+            ?? []
     }
 }

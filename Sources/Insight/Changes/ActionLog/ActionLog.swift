@@ -11,6 +11,9 @@ package struct ActionLog: Sendable {
     /// The file and its directory are not created until the first line is written.
     package init(file: URL) { self.file = file }
 
+    /// Warren's state directory, which also has the preferences and the histories of the brokers.
+    package var directory: URL { file.deletingLastPathComponent() }
+
     /// `$XDG_STATE_HOME/warren/actions.jsonl`, by default under `~/.local/state`
     /// (https://specifications.freedesktop.org/basedir-spec/latest/).
     package static func standard(environment: [String: String]) -> ActionLog {
@@ -87,35 +90,4 @@ package struct ActionLog: Sendable {
 
     /// The number of bytes at the end of the file that are searched for interrupted moves.
     private static let readBytes: UInt64 = 1 << 20
-}
-
-extension URL {
-    /// Appends JSON lines to a file that only its owner may read, and returns the file's size. It makes one `write` in
-    /// append mode, so that the lines of several consoles do not mix. `name` is what an error message calls the file,
-    /// such as "the action log".
-    @discardableResult
-    package func appendLines(_ lines: [some Encodable], called name: String) throws -> Int {
-        let path = path(percentEncoded: false)
-        func failure(_ what: String) -> CocoaError {
-            let reason = String(cString: strerror(errno))
-            let text = "cannot \(what) \(name) \(path): \(reason)"
-            return CocoaError(
-                .fileWriteUnknown,
-                userInfo: [
-                    NSFilePathErrorKey: path, NSLocalizedDescriptionKey: text, NSLocalizedFailureReasonErrorKey: reason,
-                ])
-        }
-        try FileManager.default.createDirectory(
-            at: deletingLastPathComponent(), withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        let data = try lines.flatMap { try encoder.encode($0) + [UInt8(ascii: "\n")] }
-        let descriptor = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw failure("open") }
-        defer { close(descriptor) }
-        // A partial write sets no error, and means that the disk is full.
-        errno = ENOSPC
-        guard write(descriptor, data, data.count) == data.count else { throw failure("write") }
-        return Int(lseek(descriptor, 0, SEEK_CUR))
-    }
 }

@@ -28,7 +28,7 @@ extension ActionRecord {
                 count = conversion.moved
                 error = conversion.problem
             case .purgedAbout(let count): estimatedCount = count
-            case .accepted, .unchanged, .declared, .closed, .compared, .published: break
+            case .accepted, .unchanged, .declared, .compared, .published: break
             }
         case .failure(let failure):
             outcome = failure.leavesResultUnknown ? .unknown : .failed

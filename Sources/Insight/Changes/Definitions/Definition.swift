@@ -92,7 +92,7 @@ extension BrokerDefinitions {
     /// Global parameters that identify a cluster, or that the cluster sets itself. They are skipped, because importing
     /// them would give two clusters the same identity.
     private static let ownParameters = [
-        GlobalParameter.clusterName, "internal_cluster_id", "cluster_tags", "imported_definition_hash_value",
+        GlobalParameter.clusterName, GlobalParameter.clusterID, "cluster_tags", "imported_definition_hash_value",
     ]
 
     /// Whether the definitions were exported from a single vhost. The items of such an export name no vhost.

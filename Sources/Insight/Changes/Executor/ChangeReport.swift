@@ -30,7 +30,6 @@ extension ChangeOrder {
         case .accepted: "accepted"
         case .unchanged: "it already exists with these settings"
         case .declared(let arguments): "accepted; applications must declare it with \(arguments)"
-        case .closed: "accepted; waiting for its acks to resume"
         case .removed(let count): "\(count.counting("message")) deleted"
         case .purgedAbout(0?): "accepted; the statistics showed no messages, but that is only an estimate"
         case .purgedAbout(let count?): "about \(count.counting("message")) deleted (an estimate from the statistics)"
@@ -47,7 +46,7 @@ extension ChangeOrder {
 
     fileprivate func rating(of result: OrderResult) -> ChangeReport.Rating {
         switch result {
-        case .accepted, .unchanged, .declared, .closed, .removed, .purgedAbout, .compared: .success
+        case .accepted, .unchanged, .declared, .removed, .purgedAbout, .compared: .success
         case .returned(_, let atRisk): atRisk == nil ? .success : .warning
         case .published(let isRouted): isRouted ? .success : .failure
         case .moved(let tally, _): rating(of: tally)

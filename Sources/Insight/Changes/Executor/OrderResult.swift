@@ -11,8 +11,6 @@ package enum OrderResult: Hashable, Sendable {
     case unchanged
     /// A queue was declared with these arguments, which every application that declares it must repeat.
     case declared(arguments: String)
-    /// The connection of a consumer was closed. The watch finds out whether its acks resume.
-    case closed(AckWatch)
     /// A message was published. `routed` is whether it reached any queue.
     case published(routed: Bool)
     /// Definitions were compared, perhaps after an import.
@@ -30,7 +28,7 @@ package enum OrderResult: Hashable, Sendable {
         case .returned(_, let atRisk): atRisk.map { [$0] } ?? []
         case .moved(let tally, _): tally.atRisk
         case .converted(let conversion): conversion.atRisk
-        case .accepted, .removed, .purgedAbout, .unchanged, .declared, .closed, .published, .compared: []
+        case .accepted, .removed, .purgedAbout, .unchanged, .declared, .published, .compared: []
         }
     }
 }

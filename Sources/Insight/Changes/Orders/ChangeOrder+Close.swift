@@ -18,10 +18,8 @@ extension ChangeOrder {
                 return .closing(connection)
             },
             perform: { clients throws(EndpointError) in
-                // If the consumers cannot be read, the result makes no promise to watch them.
-                let watch = try? await AckWatch(beforeClosing: name, at: clients.endpoint)
                 try await clients.endpoint.closeConnection(name: name, reason: reason)
-                return watch.map(OrderResult.closed) ?? .accepted
+                return .accepted
             }, evidence: .targetIsGone)
     }
 }

@@ -161,7 +161,9 @@ extension QueueFacts {
         return facts.routing?.routesAllDeadLetters(of: id, rules) == true
     }
 
-    fileprivate var wasLosing: Bool { facts.balanceMemory.losingQueues.contains(id) }
+    fileprivate var wasLosing: Bool {
+        facts.balanceMemory.losingQueues.contains(id) || facts.recalledLosses.contains(object)
+    }
 
     /// The time from which the queue's figures can be compared with each other.
     var countedSince: Seconds {

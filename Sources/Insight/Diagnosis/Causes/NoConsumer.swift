@@ -38,10 +38,12 @@ struct NoConsumer: ProblemRule {
             // Only one policy applies to a queue. If another policy outranks the one with the dead-letter exchange, a
             // delay queue stops passing its messages on. A queue that never had a consumer is probably a delay queue.
             let isDisplaced = !queue.wasConsumed && queue.hasOutrankedDeadLetterPolicy
+            // A queue that was declared again has no record of its former consumers.
+            let hasLostConsumers = facts.absences[queue.id]?.contains { $0.kind == .consumers } == true
             return Self(
                 ready: queue.latest.ready, growthPerSecond: isGrowing ? max(0, queue.growth) : 0,
                 unattendedSeconds: unattendedSeconds,
-                wasConsumed: queue.wasConsumed, mayBeDelayQueue: queue.mayBeDelayQueue,
+                wasConsumed: queue.wasConsumed || hasLostConsumers, mayBeDelayQueue: queue.mayBeDelayQueue,
                 displacement: isDisplaced ? queue.deadLetterFate : nil,
                 inactiveConsumers: queue.record.consumerCount ?? 0, holdsResults: queue.holdsResults,
                 hasLimit: queue.rules.limitsLength || queue.rules.messageTTL != nil, forecast: queue.forecast

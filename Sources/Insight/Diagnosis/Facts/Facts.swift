@@ -21,6 +21,8 @@ final class Facts {
     let balanceMemory: BalanceMemory
     /// See ``Diagnosis/findsCauses``.
     let findsCauses: Bool
+    /// What has not returned to each queue since a disruption. It is set before the rules are applied.
+    var absences: [QueueID: [Absence]] = [:]
     private let open: [Problem.Key: Problem]
     private var cachedQueues: [QueueID: QueueFacts] = [:]
 
@@ -70,6 +72,9 @@ final class Facts {
     func isOpen(_ kind: Problem.Kind, _ subject: BrokerObject) -> Bool { problem(kind, of: subject) != nil }
 
     func isOpen(_ kind: Problem.Kind) -> Bool { open.keys.contains { $0.kind == kind } }
+
+    /// The objects of the losses that an earlier run has found, and this one has not yet.
+    lazy var recalledLosses = Set(open.values.filter { $0.isRecalled && $0.kind.losesMessages }.flatMap(\.objects))
 
     /// How long a problem must be absent before it ends, scaled to the patience.
     var clearingTime: Seconds { scaled(Self.clearingTime) }
@@ -245,6 +250,28 @@ final class Facts {
         }
         return linksByQueue
     }()
+
+    /// The AMQP 1.0 links whose messages may reach each queue.
+    lazy var publishingLinks: [QueueID: [(client: Client, history: Timeline<Link>)]] = {
+        var linksByQueue: [QueueID: [(client: Client, history: Timeline<Link>)]] = [:]
+        for connection in observed.connections.values {
+            guard let vhost = connection.info.vhost else { continue }
+            for history in connection.links.values {
+                let queues = UncountedTraffic.inflow(from: history, in: vhost, self)?.queues ?? []
+                for id in queues { linksByQueue[id, default: []].append((Client(connection.info), history)) }
+            }
+        }
+        return linksByQueue
+    }()
+
+    /// The vhosts with an AMQP 1.0 connection whose links have not been read yet.
+    lazy var vhostsWithUnreadLinks = Set(
+        observed.connections.values.filter { $0.info.hasSessions && $0.askedAt == nil }.compactMap(\.info.vhost?.exact))
+
+    /// For each vhost, the nodes that its clients are connected to.
+    lazy var nodesWithClients: [ExactName: Set<String>] = observed.connections.values.reduce(into: [:]) { nodes, each in
+        if let vhost = each.info.vhost, let node = each.info.node { nodes[vhost.exact, default: []].insert(node) }
+    }
 
     /// The client that owns a channel; nil for a consumer that runs inside the broker.
     func client(of details: ChannelDetails?, in vhost: String?) -> Client? {

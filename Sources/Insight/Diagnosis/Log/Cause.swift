@@ -138,6 +138,7 @@ extension Problem {
         case noCredit = "no-credit"
         case hoardingConsumer = "hoarding-consumer"
         case unackedGrowth = "unacked-growth"
+        case notRecovered = "not-recovered"
         case noConsumer = "no-consumer"
         case endlessRetries = "endless-retries"
         case slowConsumers = "slow-consumers"
@@ -197,6 +198,7 @@ extension Problem {
             case .noCredit: NoCredit.self
             case .hoardingConsumer: HoardingConsumer.self
             case .unackedGrowth: UnackedGrowth.self
+            case .notRecovered: NotRecovered.self
             case .noConsumer: NoConsumer.self
             case .endlessRetries: EndlessRetries.self
             case .slowConsumers: SlowConsumers.self

@@ -59,6 +59,8 @@ package struct Problem: Sendable {
     package internal(set) var freshness = Freshness.current
     /// When the problem ended; nil while it lasts.
     package internal(set) var end: Seconds?
+    /// Whether only an earlier run has found it so far.
+    package internal(set) var isRecalled = false
     /// Whether it has ended only because its subject now has another problem.
     package internal(set) var isSuperseded = false
     /// Whether it ended because its queue disappeared while it was down, as a non-durable queue does.
@@ -81,6 +83,12 @@ package struct Problem: Sendable {
         case .clearing: "until just now: " + text
         }
     }
+
+    /// Whether an earlier run has found it first.
+    package var predatesRun: Bool { foundAt < 0 }
+
+    /// Whether it has become a note only because it is old. It has not ended, and must not be announced as ended.
+    package var hasLapsed: Bool { kind == .notRecovered && severity == .info }
 
     package var kind: Kind { key.kind }
     package var subject: BrokerObject { key.subject }

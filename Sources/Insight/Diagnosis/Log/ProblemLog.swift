@@ -28,6 +28,10 @@ package struct ProblemLog: Sendable, Codable {
     /// queues that looked suspicious.
     /// Once true, it stays true.
     package private(set) var hasLooked = false
+    /// When ``hasLooked`` became true.
+    private var lookedAt: Seconds?
+    /// Whether the next readings will show if a problem of an earlier run has ended.
+    private(set) var isReviewingRecalled = false
     /// Changes whenever any other property may have changed.
     package private(set) var revision = 0
 
@@ -46,13 +50,36 @@ package struct ProblemLog: Sendable, Codable {
         self = diagnosis.log
     }
 
+    /// The problem of a former alarm, if it has ended or has become a note. Nil if it is not over, because another
+    /// problem of the same object has replaced it, or because it has merely grown old.
+    package func end(ofAlarm key: Problem.Key) -> Problem? {
+        (ended + open).last { $0.key == key }.flatMap { $0.isSuperseded || $0.hasLapsed ? nil : $0 }
+    }
+
+    /// Opens the problems of an earlier run. Each keeps its start if a rule finds it again, and otherwise ends as any
+    /// other problem does.
+    mutating func recall(_ problems: [Problem]) {
+        let openKeys = Set(open.map(\.key))
+        for var problem in problems where !openKeys.contains(problem.key) {
+            problem.isRecalled = true
+            open.append(problem)
+        }
+    }
+
     /// Applies the detections of one evaluation: begins or continues their problems, ends the problems that are over,
     /// links effects to their causes, and notes what was not checked.
     mutating func update(with detections: [Detection], changes: [ObservedChange], _ facts: Facts) {
         self.changes = changes
         let hadProblems = !open.isEmpty
+        // The problems of another cluster have not ended, so they vanish without a trace.
+        if facts.observed.identity.successor != nil { open.removeAll(where: \.isRecalled) }
         var previousProblems = Dictionary(open.map { ($0.key, $0) }, uniquingKeysWith: { _, last in last })
-        open = detections.uniqued(on: \.key).map { detection in
+        // The first readings of a run show little, so they must not play down what an earlier run has found.
+        let weighty = detections.uniqued(on: \.key).filter { detection in
+            guard let old = previousProblems[detection.key], old.isRecalled else { return true }
+            return detection.severity >= old.severity || hasEnded(old, facts)
+        }
+        open = weighty.map { detection in
             Problem(detection, continuing: previousProblems.removeValue(forKey: detection.key), facts)
         }
         endOrKeep(undetected: Array(previousProblems.values), facts)
@@ -61,6 +88,7 @@ package struct ProblemLog: Sendable, Codable {
         sortOpenProblems()
         linkToCauses(slack: facts.periods.recent)
         let hasCoverageChanged = updateCoverage(facts)
+        isReviewingRecalled = open.contains(where: \.isRecalled) && !isFirstLookOld(facts)
         let sheet = facts.canApply(.messagesDisappear) ? BalanceSheet(facts, problems: open) : nil
         let hasBalanceChanged = exchange(&balance, with: sheet) != sheet
         // The figures of an open problem may change at every evaluation, so they are not compared.
@@ -83,13 +111,13 @@ package struct ProblemLog: Sendable, Codable {
                 problem.subject == .broker ? newKinds.contains(problem.kind) : newSubjects.contains(problem.subject)
             guard problem.isSuperseded || hasEnded(problem, facts) else {
                 // A problem of the cluster stays open only for lack of readings. Others wait out the clearing time.
-                problem.freshness = problem.kind.isOfCluster ? .stale : .clearing
+                problem.freshness = problem.kind.isOfCluster || problem.isRecalled ? .stale : .clearing
                 open.append(problem)
                 continue
             }
             problem.freshness = .current
             // A problem of the cluster lasts until it is seen to be over. Any other ended when it was last seen.
-            problem.end = problem.kind.isOfCluster ? now : problem.seenAt
+            problem.end = problem.kind.isOfCluster || problem.isRecalled ? now : problem.seenAt
             // Screening may omit the queues of a node that does not answer, so a missing queue then proves nothing.
             problem.hasLostQueue =
                 problem.kind == .queueDown && !facts.observed.isScreened
@@ -113,7 +141,10 @@ package struct ProblemLog: Sendable, Codable {
         uncounted = facts.uncounted
         uncountedProtocols = UncountedTraffic.protocols(facts)
         let isFirstCheckComplete = !notChecked.contains { $0.awaitsFirstResponses }
-        if isFirstCheckComplete { hasLooked = true }
+        if isFirstCheckComplete, !hasLooked {
+            hasLooked = true
+            lookedAt = facts.now
+        }
         return previousState != (notChecked, roles, ages, uncounted, uncountedProtocols, hasLooked)
     }
 
@@ -121,6 +152,7 @@ package struct ProblemLog: Sendable, Codable {
     /// them for a while. Without newer readings nothing is known, so they stay open.
     private func hasEnded(_ problem: Problem, _ facts: Facts) -> Bool {
         let observed = facts.observed
+        if problem.isRecalled, !hasLooked { return false }
         // A node whose state is unknown may still have the problem.
         if problem.subject.type == .node,
             observed.nodes.contains(where: { $0.name == problem.subject.name && $0.state == .unknown })
@@ -139,8 +171,15 @@ package struct ProblemLog: Sendable, Codable {
         let isReported = [.queueDown, .vhostDown].contains(problem.kind) || problem.subject.type == .node
         let clearingTime = isReported ? 0 : facts.clearingTime
         let hasNewerReadings = problem.kind.rule.needs.allSatisfy { (observed.readAt[$0] ?? 0) > problem.seenAt }
-        return hasNewerReadings && facts.now > problem.seenAt + clearingTime
+        let hasCleared = hasNewerReadings && facts.now > problem.seenAt + clearingTime
+        guard problem.isRecalled, !isReported else { return hasCleared }
+        let isInDoubt = notChecked.contains { $0.leavesOpen(problem.subject) }
+        let isOutdated = facts.now - problem.seenAt > Knowledge.recentTime
+        return isFirstLookOld(facts) && (isOutdated || (hasCleared && !isInDoubt))
     }
+
+    /// Whether the rules have had the clearing time to find a problem of an earlier run again.
+    private func isFirstLookOld(_ facts: Facts) -> Bool { facts.now > (lookedAt ?? .infinity) + facts.clearingTime }
 
     /// Sets each problem's parent to the first problem that explains it, or to that problem's own parent. One pass is
     /// enough, because ``open`` is sorted so that causes come before their effects.
@@ -202,5 +241,17 @@ extension Problem {
         }
         guard subject.type == .queue, let backlog = facts.observed.backlogs[subject.id] else { return }
         chart?.end(with: backlog)
+    }
+}
+
+extension Gap {
+    /// Whether it says that too little is known of an object to rule out a problem.
+    fileprivate func leavesOpen(_ subject: BrokerObject) -> Bool {
+        switch self {
+        case .undecided(let objects): objects.contains(subject)
+        case .progressUnseen(let ids), .waitUnknown(let ids), .jobMayHang(let ids):
+            ids.contains { .queue($0) == subject }
+        default: false
+        }
     }
 }

@@ -59,7 +59,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
     }
 
     /// Uncounted messages from one source. Each of `queues` receives them at `rate`.
-    private typealias Inflow = (queues: [QueueID], rate: Rate)
+    typealias Inflow = (queues: [QueueID], rate: Rate)
 
     /// What AMQP 1.0 links publish.
     private static func linkInflows(_ facts: Facts) -> [Inflow] {
@@ -71,7 +71,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
 
     /// What one link publishes; nil if it is a consumer, or if its address names no queue or exchange. The rate is
     /// unknown unless every message is certain to reach all the queues.
-    private static func inflow(from link: Timeline<Link>, in vhost: String, _ facts: Facts) -> Inflow? {
+    static func inflow(from link: Timeline<Link>, in vhost: String, _ facts: Facts) -> Inflow? {
         guard let latest = link.last, !latest.isConsumer else { return nil }
         // An address is /queues/NAME, /exchanges/NAME or /exchanges/NAME/KEY (RabbitMQ, "AMQP 1.0"). A message for a
         // queue is routed as if it were published to the default exchange.

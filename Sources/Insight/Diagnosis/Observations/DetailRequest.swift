@@ -20,6 +20,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     case links(connection: String)
     /// The counters of all nodes, from their Prometheus metrics.
     case nodeCounters
+    /// The ID that RabbitMQ generates when a cluster first starts.
+    case clusterID
 
     /// A queue that is worth reading by itself.
     struct Suspect {
@@ -59,7 +61,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     package var isRepeated: Bool {
         switch self {
         case .queue, .channelPast, .vhostPast, .nodePast: false
-        case .channel, .userConnections, .channelCount, .links, .writeAheadLog, .nodeCounters: true
+        case .channel, .userConnections, .channelCount, .links, .writeAheadLog, .nodeCounters, .clusterID: true
         }
     }
 
@@ -95,7 +97,10 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         guard facts.observed.traits.has(.keptCounters) else { return [] }
         let pastRequests = facts.observed.keepsSamples ? channelRequests(facts) + vhostRequests(facts) : []
         let oneOffQuestions = pastRequests.map { ClientQuestion(request: $0) }
-        return oneOffQuestions + nodeQuestions(facts) + linkQuestions(facts) + channelCountQuestions(facts)
+        let needsID = facts.observed.overview != nil && facts.observed.identity.needsID
+        let idQuestions = needsID ? [ClientQuestion(request: .clusterID, isUrgent: false)] : []
+        return idQuestions + oneOffQuestions + nodeQuestions(facts) + linkQuestions(facts)
+            + channelCountQuestions(facts)
             + userQuestions(facts) + channelQuestions(facts)
     }
 

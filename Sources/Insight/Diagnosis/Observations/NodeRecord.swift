@@ -34,6 +34,8 @@ package struct NodeResources: Hashable, Sendable, Codable {
 /// All that was seen of the resources of one node.
 struct NodeRecord: Sendable {
     private(set) var latest: NodeResources
+    /// From the start of the node to the latest reading of its uptime.
+    private(set) var lifetime: ClosedRange<Seconds>?
     private(set) var memory = Timeline<Int>()
     private(set) var freeDisk = Timeline<Int>()
     private(set) var descriptors = Timeline<Int>()
@@ -53,6 +55,7 @@ struct NodeRecord: Sendable {
             if hasUptimeFallen, hasJustStarted { self = NodeRecord(resources) }
         }
         latest = resources
+        lifetime = resources.uptime.map { (now - Seconds(milliseconds: max(0, $0)))...now }
         if let level = resources.memory?.level { memory.append(level, at: now) }
         if let level = resources.disk?.level { freeDisk.append(level, at: now) }
         if let level = resources.descriptors?.level { descriptors.append(level, at: now) }

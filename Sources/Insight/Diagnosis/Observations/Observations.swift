@@ -119,6 +119,7 @@ struct Observations: Sendable {
             failures[source] = nil
             startedAt = startedAt ?? now
         }
+        defer { updateIdentity { $0.review($1, at: now) } }
         guard traits.has(.delayedStatistics) else { return store(reading, at: now) }
         switch repeats.record(reading, at: now, lag: lag) {
         case .new: store(reading, at: now)
@@ -127,6 +128,15 @@ struct Observations: Sendable {
         case .contradicted: return
         }
         if let source = reading.source { freshAsOf[source] = min(now, (previousReadAt ?? now) + lag) }
+    }
+
+    /// Takes the cluster that an earlier run has seen, to find out whether the same one answers now.
+    mutating func restore(_ cluster: BrokerIdentity.Contents) { identity.restore(cluster) }
+
+    private mutating func updateIdentity(_ update: (inout BrokerIdentity, Observations) -> Void) {
+        var updated = identity
+        update(&updated, self)
+        identity = updated
     }
 
     /// By how much an object's history may overstate a standstill, because its last sample may be older than it is
@@ -156,7 +166,9 @@ struct Observations: Sendable {
             broker = profile
             capabilities = profile.capabilities
             queues.broker = traits
-        case .contact(let failure): contactFailure = failure
+        case .contact(let failure):
+            if contactFailure != nil, failure == nil { identity.noteOutage(until: now) }
+            contactFailure = failure
         case .failed(let source, let reason): failures[source] = reason
         case .nodes(let list): record(list, at: now)
         case .resources(let list): record(list, at: now)
@@ -168,6 +180,7 @@ struct Observations: Sendable {
             resources[name]?.logAskedAt = now
         case .overdue(let sources): overdue = sources
         case .rationed(let intervals): rationed = intervals
+        case .intervention: break
         case .detailFailed(let reason): detailFailure = (reason, now)
         case .alarms(let list): alarmed = list
         case .health(let checks): health = checks
@@ -213,6 +226,7 @@ struct Observations: Sendable {
         case .channelCount(let name, let count): connections[name]?.record(channelCount: Self.clamped(count), at: now)
         case .links(let name, let links): record(links, ofConnection: name, at: now)
         case .nodeCounters(let list): nodeCountsRecord.record(list, of: nodes, at: now)
+        case .clusterID(let id): identity.record(clusterID: id, at: now)
         case .unanswered(let request): record(unanswered: request, at: now)
         }
     }
@@ -224,8 +238,7 @@ struct Observations: Sendable {
         }
         self.overview = overview
         nodeCountsRecord.record(overview, at: now)
-        identity.record(
-            overview, queues, nodes: nodes, uptime: overview.node.flatMap { resources[$0]?.latest.uptime }, at: now)
+        updateIdentity { $0.record(overview, $1, at: now) }
         if let created = overview.connectionsCreated {
             connectionsCreated.append(Self.clamped(created.value), at: now)
         }
@@ -267,6 +280,7 @@ struct Observations: Sendable {
         case .channelCount(let name): connections[name]?.isCountRefused = true
         case .links(let name): connections[name]?.askedAt = now
         case .nodeCounters: nodeCountsRecord.record([], of: nodes, at: now)
+        case .clusterID: identity.record(clusterID: nil, at: now)
         }
     }
 
@@ -386,6 +400,7 @@ struct Observations: Sendable {
 
     private mutating func record(_ list: [NodeResources], at now: Seconds) {
         Self.replace(&resources, by: list, key: \.name, new: NodeRecord.init) { $0.record($1, at: now) }
+        identity.record(list, lag: lag, at: now)
         if let connected = list.first?.followers {
             let most = max(connected, followers?.most ?? 0)
             followers = (connected, most, connected < most ? followers?.missingSince ?? now : nil)

@@ -44,6 +44,7 @@ package enum Reading: Sendable, Codable {
     case overdue([Source])
     /// The lists that are read less often than they should be, to spare the broker, with their intervals in seconds.
     case rationed([Source: Int])
+    case intervention(Intervention)
 
     /// This case and the next eight are the answers to a ``DetailRequest``. `past` is nil if the broker keeps no
     /// samples.
@@ -58,6 +59,7 @@ package enum Reading: Sendable, Codable {
     case links(connection: String, [Link])
     /// The answer to ``DetailRequest/nodeCounters``, without the nodes that provide none.
     case nodeCounters([NodeCounters])
+    case clusterID(String)
     /// The broker refused a request, or its object is gone.
     case unanswered(DetailRequest)
     /// A request for a single object has failed, although the object may exist.
@@ -88,7 +90,7 @@ package enum Reading: Sendable, Codable {
         case .health: nil
         case .broker, .contact, .failed, .queue, .channel, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
             .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .rationed, .detailFailed,
-            .nodeCounters:
+            .nodeCounters, .clusterID, .intervention:
             nil
         }
     }

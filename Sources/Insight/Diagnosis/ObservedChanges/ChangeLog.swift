@@ -7,7 +7,42 @@ import WarrenTopology
 /// The lists are read at different times. So a difference waits for the next readings, which may explain it away: a vhost
 /// was closed, a node has left, or the deliveries were merely counted late.
 struct ChangeLog: Sendable {
-    private typealias Settings = [String: JSONValue]
+    fileprivate typealias Settings = [String: JSONValue]
+
+    /// The last list of each kind of object.
+    struct Definitions: Sendable, Codable {
+        /// The number of messages in each vhost.
+        fileprivate var vhosts = Inventory<ExactName, Int>()
+        fileprivate var queues = Inventory<QueueID, Settings>()
+        fileprivate var exchanges = Inventory<ObjectID, Settings>()
+        fileprivate var bindings = Inventory<BindingInfo, Bool>()
+        fileprivate var policies = Inventory<[ExactName], PolicyInfo>()
+        fileprivate var levels = Inventory<QueueID, Level>()
+        /// Since when the objects of each vhost have been listed without a break.
+        fileprivate var visibleSince: [ExactName: Seconds] = [:]
+        /// Whether the user saw all vhosts.
+        fileprivate var isOfAllVhosts = true
+
+        mutating func shift(by offset: Seconds) {
+            vhosts.shift(by: offset)
+            queues.shift(by: offset)
+            exchanges.shift(by: offset)
+            bindings.shift(by: offset)
+            policies.shift(by: offset)
+            levels.shift(by: offset)
+            visibleSince = visibleSince.mapValues { $0 + offset }
+        }
+
+        /// Without what a later run has no use for: the levels of empty queues, and the bindings of temporary ones. O(n).
+        var lasting: Definitions {
+            var lasting = self
+            lasting.levels = levels.keeping { _, level in level.ready > 0 }
+            lasting.bindings = bindings.keeping { binding, _ in
+                binding.destinationType != .queue || queues.items[binding.destinationID] != nil
+            }
+            return lasting
+        }
+    }
 
     private struct Candidate: Sendable {
         var change: ObservedChange
@@ -15,13 +50,15 @@ struct ChangeLog: Sendable {
         var isReal: @Sendable (Facts) -> Bool = { _ in true }
     }
 
-    private struct Level: Equatable, Sendable {
+    fileprivate struct Level: Equatable, Sendable, Codable {
         let ready: Int
         /// Nil if the deliveries are not known.
         let delivered: Int?
     }
 
     private static let maxChanges = 500
+    /// A time before all others. It is finite, so that it can be written as JSON.
+    private static let always = -Seconds.greatestFiniteMagnitude
     /// A number of consumers must last this long to count, so that the restart of a worker is no change.
     private static let restartTime: Seconds = 45
     /// A change of consumers that repeats one from within this time is routine, as with workers that start on demand.
@@ -32,19 +69,28 @@ struct ChangeLog: Sendable {
     /// The newest changes, in the order of their numbers.
     private(set) var confirmed: [ObservedChange] = []
     private var candidates: [Candidate] = []
-    /// The number of messages in each vhost.
-    private var vhosts = Inventory<ExactName, Int>()
-    private var queues = Inventory<QueueID, Settings>()
-    private var exchanges = Inventory<ObjectID, Settings>()
-    private var bindings = Inventory<BindingInfo, Bool>()
-    private var policies = Inventory<[ExactName], PolicyInfo>()
-    private var levels = Inventory<QueueID, Level>()
+    private var definitions = Definitions()
+    /// The definitions when no difference last awaited its confirmation. A later run starts from these, so that it
+    /// reports the differences that this run has not.
+    private(set) var settledDefinitions = Definitions()
+    /// When the last cluster that was reported as another one began to answer.
+    private var reportedSuccession: Seconds?
     /// When each change of consumers was last seen, by its vhost, queue and direction, and whether it was reported.
     private var routines: [[String]: (at: Seconds, isReported: Bool)] = [:]
-    /// Since when the objects of each vhost have been listed without a break.
-    private var visibleSince: [ExactName: Seconds] = [:]
+
+    /// `definitions` are those that an earlier run has seen.
+    init(_ definitions: Definitions = Definitions()) {
+        self.definitions = definitions
+        settledDefinitions = definitions
+    }
 
     mutating func update(_ facts: Facts) {
+        guard facts.observed.broker != nil else { return }
+        // The lists of a user who has gained or lost the monitoring tag cannot be compared with the earlier ones.
+        if definitions.isOfAllVhosts != facts.observed.seesAllClients {
+            definitions = Definitions(isOfAllVhosts: facts.observed.seesAllClients)
+        }
+        noteSuccessor(facts)
         noteVisibleVhosts(facts)
         compareVhosts(facts)
         // Queues and exchanges come first, because their changes quote the earlier bindings and levels.
@@ -55,6 +101,27 @@ struct ChangeLog: Sendable {
         compareLevels(facts)
         compareConsumers(facts)
         confirmCandidates(facts)
+        if candidates.allSatisfy({ $0.change.kind == .consumers }) { settledDefinitions = definitions }
+    }
+
+    /// Reports that another cluster answers. If this run has seen the broker lose its data, that is a problem instead.
+    private mutating func noteSuccessor(_ facts: Facts) {
+        guard let successor = facts.observed.identity.successor, successor.since != reportedSuccession else { return }
+        reportedSuccession = successor.since
+        guard !(successor.isEmpty && successor.wasSeenToGo) else { return }
+        let formerNodes = successor.predecessor.nodes.sorted().listed
+        let text =
+            successor.isEmpty
+            ? NodeReplaced(successor).summary : "another cluster answers at this address; before, it was \(formerNodes)"
+        confirm(
+            ObservedChange(
+                kind: .broker, name: successor.name, vhost: "", text: text, isRemoval: true, seenAt: facts.now,
+                notBefore: successor.predecessor.seenAt))
+    }
+
+    private mutating func confirm(_ change: ObservedChange) {
+        confirmed.append(change)
+        confirmed[confirmed.count - 1].number = (confirmed.dropLast().last?.number ?? 0) + 1
     }
 
     private mutating func confirmCandidates(_ facts: Facts) {
@@ -62,13 +129,11 @@ struct ChangeLog: Sendable {
         let witnesses = [Source.overview, .vhosts, .queues].filter(facts.has)
         let knownUntil = (witnesses.compactMap { observed.readAt[$0] }.min() ?? -.infinity) - facts.lag / 2
         let due = candidates.filter { $0.change.seenAt < knownUntil }
-        let isBrokerInDoubt = observed.identity.newcomer?.hasStartedEmpty == false
-        guard !due.isEmpty, !isBrokerInDoubt else { return }
+        guard !due.isEmpty, !observed.identity.isInDoubt else { return }
         candidates.removeAll { $0.change.seenAt < knownUntil }
         let changes = due.filter { wasVisible($0.change, facts) && $0.isReal(facts) }.map(\.change)
-        for var change in changes.sorted(by: { ($0.seenAt, $0.name, $0.text) < ($1.seenAt, $1.name, $1.text) }) {
-            change.number = (confirmed.last?.number ?? 0) + 1
-            confirmed.append(change)
+        for change in changes.sorted(by: { ($0.seenAt, $0.name, $0.text) < ($1.seenAt, $1.name, $1.text) }) {
+            confirm(change)
         }
         confirmed = confirmed.suffix(Self.maxChanges)
     }
@@ -77,29 +142,32 @@ struct ChangeLog: Sendable {
 
     private mutating func noteVisibleVhosts(_ facts: Facts) {
         let observed = facts.observed
+        guard observed.readAt[.vhosts] != nil else { return }
         for (name, vhost) in observed.vhosts {
             if vhost.info.isClosed || !vhost.info.stoppedOn.isEmpty {
-                visibleSince[name] = facts.now
-            } else if visibleSince[name] == nil {
+                definitions.visibleSince[name] = facts.now
+            } else if definitions.visibleSince[name] == nil {
                 // Without the monitoring tag, a new vhost may be an old one with a new permission.
-                let mayBeOld = !observed.seesAllClients && observed.readingSpan(of: .vhosts) > 0
-                visibleSince[name] = mayBeOld ? facts.now : -.infinity
+                let mayBeOld = !observed.seesAllClients && definitions.vhosts.wasRead
+                definitions.visibleSince[name] = mayBeOld ? facts.now : Self.always
             }
         }
-        visibleSince = visibleSince.filter { observed.vhosts[$0.key] != nil }
+        definitions.visibleSince = definitions.visibleSince.filter { observed.vhosts[$0.key] != nil }
     }
 
     /// Whether both readings of a change showed all objects of its kind, on the same broker.
     private func wasVisible(_ change: ObservedChange, _ facts: Facts) -> Bool {
         let observed = facts.observed
-        if let newcomer = observed.identity.newcomer, change.notBefore < newcomer.since { return false }
+        if let successor = observed.identity.successor, change.notBefore < successor.since { return false }
         // The bindings, consumers and messages of a node's queues leave the lists with that node.
         let dependsOnNodes = [.binding, .consumers, .backlog].contains(change.kind)
-        if dependsOnNodes, facts.stableFor < facts.now - change.notBefore { return false }
+        let areAllNodesUp = !observed.nodes.contains { $0.state.isAway }
+        let areNodesSame = change.wasUnwatched ? areAllNodesUp : facts.stableFor >= facts.now - change.notBefore
+        if dependsOnNodes, !areNodesSame { return false }
         // Without the monitoring tag, a vhost also comes and goes with the user's permission.
         if change.kind == .vhost { return observed.seesAllClients }
         // An object that goes with its vhost is no change of its own.
-        guard let since = visibleSince[change.vhost.exact] else {
+        guard let since = definitions.visibleSince[change.vhost.exact] else {
             return observed.seesAllClients && !facts.has(.vhosts)
         }
         return since < change.notBefore
@@ -108,7 +176,7 @@ struct ChangeLog: Sendable {
     // MARK: Declarations
 
     private mutating func compareVhosts(_ facts: Facts) {
-        let differences = vhosts.update(readAt: facts.observed.readAt[.vhosts]) {
+        let differences = definitions.vhosts.update(readAt: facts.observed.readAt[.vhosts]) {
             facts.observed.vhosts.map { ($0.key, $0.value.info.messages ?? 0) }
         }
         for difference in differences where difference.old == nil || difference.new == nil {
@@ -123,7 +191,7 @@ struct ChangeLog: Sendable {
     private mutating func compareQueues(_ facts: Facts) {
         let table = facts.observed.queues
         // The counts of a large broker may omit the queues of a node that does not answer, but the settings do not.
-        let differences = queues.update(readAt: table.declarationsReadAt) {
+        let differences = definitions.queues.update(readAt: table.declarationsReadAt) {
             table.lastingQueues.map {
                 ($0.id, $0.arguments.filter { $0.key != "x-queue-type" || $0.value != "classic" })
             }
@@ -133,7 +201,7 @@ struct ChangeLog: Sendable {
             let id = difference.key
             // The settings of a large broker do not say whether a queue is durable.
             if difference.new == nil, table.declaration(of: id) != nil { continue }
-            let ready = levels.items[id]?.ready ?? 0
+            let ready = definitions.levels.items[id]?.ready ?? 0
             let deletion = ready > 0 ? "deleted with about \(ready.counting("ready message"))" : "deleted"
             var objects: Set<BrokerObject> = [.queue(id)]
             if difference.old != nil {
@@ -146,7 +214,7 @@ struct ChangeLog: Sendable {
     private mutating func compareExchanges(_ facts: Facts) {
         let listed = facts.observed.exchanges
         let isPaged = listed.count > EndpointCapabilities.largestPage
-        let differences = exchanges.update(readAt: facts.observed.readAt[.exchanges], isPaged: isPaged) {
+        let differences = definitions.exchanges.update(readAt: facts.observed.readAt[.exchanges], isPaged: isPaged) {
             listed.values.map(\.info).filter(\.isLasting).map { exchange in
                 (exchange.id, exchange.arguments.merging(["type": .string(exchange.type ?? "")]) { $1 })
             }
@@ -160,7 +228,7 @@ struct ChangeLog: Sendable {
     }
 
     private mutating func compareBindings(_ facts: Facts) {
-        let differences = bindings.update(readAt: facts.observed.readAt[.bindings]) {
+        let differences = definitions.bindings.update(readAt: facts.observed.readAt[.bindings]) {
             facts.observed.bindings.map { ($0, true) }
         }
         for difference in differences {
@@ -176,7 +244,7 @@ struct ChangeLog: Sendable {
 
     private mutating func comparePolicies(_ facts: Facts) {
         let observed = facts.observed
-        let differences = policies.update(readAt: observed.readAt[.policies]) {
+        let differences = definitions.policies.update(readAt: observed.readAt[.policies]) {
             observed.policies.map { ([$0.vhost.exact, $0.name.exact, $0.noun.exact], $0) }
         }
         guard !differences.isEmpty else { return }
@@ -221,7 +289,7 @@ struct ChangeLog: Sendable {
         guard !objects.isEmpty else { return [:] }
         var neighbours = Dictionary(uniqueKeysWithValues: objects.map { ($0, [BrokerObject]()) })
         let justChanged = candidates.map(\.change).filter { $0.kind == .binding }.map(\.objects)
-        for ends in bindings.items.keys.map(\.ends) + justChanged {
+        for ends in definitions.bindings.items.keys.map(\.ends) + justChanged {
             for end in ends { neighbours[end]? += ends }
         }
         return neighbours
@@ -242,7 +310,7 @@ struct ChangeLog: Sendable {
 
     /// Finds the queues that have lost most of their ready messages at once, without delivering them.
     private mutating func compareLevels(_ facts: Facts) {
-        let differences = levels.update(readAt: facts.observed.readAt[.queues]) {
+        let differences = definitions.levels.update(readAt: facts.observed.readAt[.queues]) {
             facts.observed.queues.records.compactMap { id, record in
                 // The deliveries may be counted before the queue looks shorter.
                 record.latest.map { (id, Level(ready: $0.ready, delivered: record.deliveries(ago: facts.lag))) }
@@ -253,9 +321,13 @@ struct ChangeLog: Sendable {
                 let queue = facts.queue(difference.key), queue.keepsUndeliveredMessages
             else { continue }
             let id = queue.id
-            let count = old.ready - new.ready
+            let count = Optional(old.ready).asCount - new.ready
             guard count >= Self.minBacklog || queue.role == .deadLetters else { continue }
-            let text = "about \(count.counting("message")) vanished without a delivery, as in a purge"
+            // Consumers that the broker does not count may have come and gone while no run was watching.
+            let text =
+                difference.time.lowerBound < 0
+                ? "lost about \(count.counting("message")) without a counted delivery, as in a purge"
+                : "about \(count.counting("message")) vanished without a delivery, as in a purge"
             add(.backlog, id, text, difference, affecting: [.queue(id)]) { facts in
                 guard let queue = facts.queue(id), queue.isServing, facts.hasLasting(queue.object),
                     queue.countedFor > facts.patience
@@ -263,7 +335,7 @@ struct ChangeLog: Sendable {
                 guard let before = old.delivered, let after = queue.record.deliveries(ago: 0) else {
                     return queue.record.consumedAt == nil && queue.role == .deadLetters
                 }
-                return after >= before && (after - before) * 2 < count
+                return after >= before && after - max(0, before) < (count + 1) / 2
             }
         }
     }
@@ -273,7 +345,7 @@ struct ChangeLog: Sendable {
         routines = routines.filter { facts.now - $0.value.at < Self.routineTime }
         for (id, record) in facts.observed.queues.records where record.consumerCounts.rows.count > 1 {
             let counts = record.consumerCounts
-            guard (minTime..<facts.periods.long).contains(counts.unchangedFor), queues.items[id] != nil,
+            guard (minTime..<facts.periods.long).contains(counts.unchangedFor), definitions.queues.items[id] != nil,
                 let new = counts.last
             else { continue }
             let old = counts.rows.dropLast().last { $0.until - $0.time >= minTime } ?? counts.rows[0]

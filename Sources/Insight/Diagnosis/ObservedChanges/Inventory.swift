@@ -13,6 +13,15 @@ struct Inventory<Key: Hashable & Sendable, Value: Equatable & Sendable>: Sendabl
     /// The objects that the last reading has missed for the first time, and the times of that reading and the one before.
     private var missedOnce: [Key: ClosedRange<Seconds>] = [:]
 
+    var wasRead: Bool { readAt != nil }
+
+    /// The inventory without the objects that a later run need not compare.
+    func keeping(_ isKept: (Key, Value) -> Bool) -> Inventory {
+        Inventory(items: items.filter { isKept($0.key, $0.value) }, readAt: readAt)
+    }
+
+    mutating func shift(by offset: Seconds) { readAt = readAt.map { min($0 + offset, Seconds.zero.nextDown) } }
+
     /// Compares a new reading with the last one. The first reading has no differences.
     ///
     /// - Parameter isPaged: Whether the list was read in pages. An object can slip between two of them, so it must be
@@ -39,4 +48,8 @@ struct Inventory<Key: Hashable & Sendable, Value: Equatable & Sendable>: Sendabl
         }
         return differences
     }
+}
+
+extension Inventory: Codable where Key: Codable, Value: Codable {
+    private enum CodingKeys: CodingKey { case items, readAt }
 }

@@ -2,7 +2,7 @@ import WarrenManagementModel
 
 /// A difference between two complete readings of a broker, such as a deleted queue. The broker does not say who made it.
 package struct ObservedChange: Hashable, Sendable, Codable {
-    enum Kind: String, Sendable, Codable { case vhost, queue, exchange, binding, policy, consumers, backlog }
+    enum Kind: String, Sendable, Codable { case broker, vhost, queue, exchange, binding, policy, consumers, backlog }
 
     /// Counts the changes of one diagnosis, from 1.
     package internal(set) var number = 0
@@ -17,12 +17,15 @@ package struct ObservedChange: Hashable, Sendable, Codable {
     /// When it was first seen.
     package internal(set) var seenAt: Seconds
     /// When the earlier state was last seen.
-    let notBefore: Seconds
+    var notBefore: Seconds
     /// The objects that it may affect. Files do not have them.
     var objects: Set<BrokerObject> = []
 
     /// The vhost that a line about this change must name; nil for the default vhost, and for a change of a vhost itself.
-    package var vhostToName: String? { kind == .vhost || vhost == "/" ? nil : vhost }
+    package var vhostToName: String? { [.broker, .vhost].contains(kind) || vhost == "/" ? nil : vhost }
+
+    /// Whether only an earlier run has seen the earlier state, so that it has changed at any time since.
+    package var wasUnwatched: Bool { notBefore < 0 }
 
     private enum CodingKeys: CodingKey { case number, kind, name, vhost, text, isRemoval, seenAt, notBefore }
 }
@@ -39,7 +42,8 @@ extension Problem {
         let earliest = max(begin, foundAt - facts.periods.history) - facts.periods.long
         let lastCited = precedingChanges.map(\.number).max() ?? 0
         let news = changes.filter { change in
-            change.number > lastCited && change.seenAt >= earliest && change.notBefore < foundAt
+            let latestTime = change.wasUnwatched ? change.notBefore : change.seenAt
+            return change.number > lastCited && latestTime >= earliest && change.notBefore < foundAt
                 && related.contains(where: change.objects.contains)
         }
         guard !news.isEmpty else { return }
@@ -53,10 +57,12 @@ extension Problem {
 
 extension ObservedChange {
     fileprivate var mayCauseLoss: Bool {
-        switch kind {
+        // Its time is unknown, so no loss can be dated from it.
+        guard !wasUnwatched else { return false }
+        return switch kind {
         case .policy: true
         case .queue, .exchange, .binding: isRemoval
-        case .vhost, .consumers, .backlog: false
+        case .broker, .vhost, .consumers, .backlog: false
         }
     }
 }

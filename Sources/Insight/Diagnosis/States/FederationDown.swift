@@ -6,7 +6,7 @@ struct FederationDown: ProblemRule {
     static let kind = Problem.Kind.federationDown
     static let layer = Layer.state
     static let needs = [Source.federationLinks]
-    static let explains: Set<Problem.Kind> = [.silentPublisher]
+    static let explains: Set<Problem.Kind> = [.notRecovered, .silentPublisher]
 
     let resources: [String]
     let error: String?

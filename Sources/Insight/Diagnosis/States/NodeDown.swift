@@ -6,7 +6,8 @@ struct NodeDown: ProblemRule {
     static let kind = Problem.Kind.nodeDown
     static let layer = Layer.state
     static let explains: Set<Problem.Kind> = [
-        .partition, .queueDown, .noConsumer, .workWaits, .unconfirmed, .silentPublisher, .connectionChurn,
+        .partition, .queueDown, .noConsumer, .workWaits, .unconfirmed, .notRecovered, .silentPublisher,
+        .connectionChurn,
         .shovelStopped,
         .federationDown,
     ]

@@ -6,7 +6,8 @@ struct ResourceAlarm: ProblemRule {
     static let kind = Problem.Kind.alarm
     static let layer = Layer.state
     static let explains: Set<Problem.Kind> = [
-        .memoryLow, .diskLow, .publisherHeldBack, .workWaits, .unconfirmed, .silentPublisher, .shovelStopped,
+        .memoryLow, .diskLow, .publisherHeldBack, .workWaits, .unconfirmed, .notRecovered, .silentPublisher,
+        .shovelStopped,
         .connectionLeak, .stuckConsumer,
     ]
 

@@ -8,7 +8,8 @@ struct ShovelStopped: ProblemRule {
     static let layer = Layer.state
     static let needs = [Source.shovels]
     static let explains: Set<Problem.Kind> = [
-        .noConsumer, .stuckConsumer, .slowConsumers, .silentPublisher, .queueFull, .messagesExpire, .workWaits,
+        .noConsumer, .stuckConsumer, .slowConsumers, .notRecovered, .silentPublisher, .queueFull, .messagesExpire,
+        .workWaits,
     ]
 
     /// The state that the broker reports for the shovel; nil if no node reports the shovel.

@@ -7,7 +7,7 @@ struct VhostDown: ProblemRule {
     static let kind = Problem.Kind.vhostDown
     static let layer = Layer.state
     static let needs = [Source.vhosts]
-    static let explains: Set<Problem.Kind> = [.queueDown, .noConsumer, .workWaits, .silentPublisher]
+    static let explains: Set<Problem.Kind> = [.queueDown, .noConsumer, .workWaits, .notRecovered, .silentPublisher]
 
     let vhost: String
     let nodes: [String]

@@ -23,7 +23,7 @@ package struct Aftermath: Hashable, Sendable, Codable {
 }
 
 /// Remembers who used a broker before an incident, and finds out who has not returned after it. Its input is the lists
-/// that are polled for the diagnosis.
+/// that are polled for the diagnosis. What has not returned to each queue is taken from the diagnosis itself.
 struct AftermathWatch: Sendable {
     /// The most recent readings of one list, at least `spacing` seconds apart.
     private struct Trail<Value: Sendable>: Sendable {
@@ -40,14 +40,6 @@ struct AftermathWatch: Sendable {
         func lastTwo(before time: Seconds) -> [Value] { readings.filter { $0.at <= time }.suffix(2).map(\.value) }
     }
 
-    /// The consumers, publishers and leaders of the queues at one time.
-    private struct Use: Sendable {
-        var consumers: [QueueID: Int] = [:]
-        var published: Set<QueueID> = []
-        /// The most quorum queues that one node leads.
-        var mostLedByOneNode = 0
-    }
-
     /// The minimum time between two kept readings.
     private static let spacing: Seconds = 9
     private static let maxReadings = 12
@@ -61,37 +53,37 @@ struct AftermathWatch: Sendable {
     /// The clocks of the log and of the monitor drift apart, so the time of one incident may vary by this much.
     private static let clockTolerance: Seconds = 1
 
-    private var uses = Trail<Use>()
+    /// The most quorum queues that one node has led.
+    private var leaderPeaks = Trail<Int>()
     private var connections = Trail<[String: Int]>()
     /// The time of the newest incident, from the earliest time at which it may have begun to when it was detected.
     private var incident: ClosedRange<Seconds>?
-    /// The consumers and the publishing that were seen before the incident, and have not returned yet.
-    private var awaitedUse = Use()
+    private var leaderPeakBefore: Int?
     /// The clients that have not fully reconnected, each with its number of connections before the incident.
     private var awaitedClients: [String: Int] = [:]
     private var connectionsBefore: Int?
 
     /// The result of the last comparison of connections; nil if there was none, or if it was inconclusive.
     private var missingClients: [String]?
-    private var queueFindings: [String] = []
     /// The leader's node of each quorum queue, as of the last comparison.
     private var leaders: [String] = []
 
     /// Records a list of all queues or all connections, and ignores any other reading. Once the clients have had time
     /// to return after an incident, the list is also compared with those from before it.
     mutating func record(_ reading: Reading, at now: Seconds) {
-        let isGraceOver = if let incident { now >= incident.upperBound + Self.grace } else { false }
         switch reading {
         case .queues(let queues):
-            uses.add(at: now) { Self.use(of: queues) }
-            if isGraceOver { compare(queues) }
+            leaderPeaks.add(at: now) { Self.countsByNode(Self.leaders(of: queues)).values.max() ?? 0 }
+            if isGraceOver(at: now) { leaders = Self.leaders(of: queues) }
         case .connections(let list):
             connections.add(at: now) { Self.clients(of: list) }
-            guard isGraceOver, connectionsBefore != nil else { return }
+            guard isGraceOver(at: now), connectionsBefore != nil else { return }
             compare(Self.clients(of: list))
         default: break
         }
     }
+
+    private func isGraceOver(at now: Seconds) -> Bool { incident.map { now >= $0.upperBound + Self.grace } ?? false }
 
     /// Finds the clients that have fewer connections than before the incident.
     private mutating func compare(_ currentClients: [String: Int]) {
@@ -108,7 +100,7 @@ struct AftermathWatch: Sendable {
     }
 
     /// Checks the state for a new incident, and returns the aftermath of the newest incident.
-    mutating func evaluate(_ state: MonitorState, at now: Seconds) -> Aftermath {
+    mutating func evaluate(_ state: MonitorState, absences: [Absence], at now: Seconds) -> Aftermath {
         let log = state.clusterLog
         // Convert the incident's times from the log's clock to the monitor's, by way of the wall clock.
         let wallClockAtMonitorStart = state.wallClock
@@ -125,38 +117,36 @@ struct AftermathWatch: Sendable {
         let knownIncidentTime = incident?.upperBound ?? -.infinity
         let isNewIncident = abs(times.seen - knownIncidentTime) > Self.clockTolerance
         if isNewIncident { begin(min(times.earliest, times.seen)...times.seen) }
-        return summary(in: log.cluster)
+        return summary(in: log.cluster, absences: isGraceOver(at: now) ? absences.filter(\.followsNodeFailure) : [])
     }
 
     /// The findings of the latest comparisons.
-    private func summary(in cluster: Cluster) -> Aftermath {
+    private func summary(in cluster: Cluster, absences: [Absence]) -> Aftermath {
         var aftermath = Aftermath()
         if let missing = missingClients, !missing.isEmpty {
             let verb = missing.count == 1 ? "has" : "have"
             aftermath.findings.append("\(missing.listed) \(verb) not reconnected.")
         }
-        aftermath.findings += queueFindings
+        let unconsumed = absences.filter { $0.kind == .consumers }.map(\.queue.name)
+        if !unconsumed.isEmpty { aftermath.findings.append("Consumers are missing on \(unconsumed.listed).") }
+        let silent = absences.filter { $0.kind == .traffic }.map(\.queue.name)
+        if !silent.isEmpty { aftermath.findings.append("Publishing to \(silent.listed) has not resumed.") }
         if let imbalance = imbalance(in: cluster) { aftermath.findings.append(imbalance) }
         aftermath.comparedConnections = missingClients == nil ? nil : connectionsBefore
         return aftermath
     }
 
-    /// Starts following a new incident: awaits the consumers, publishers and clients that appear in both of the last
-    /// two readings before it. Anything still missing from an earlier incident continues to be awaited.
+    /// Starts following a new incident: awaits the clients that appear in both of the last two readings before it.
+    /// Anything still missing from an earlier incident continues to be awaited.
     private mutating func begin(_ times: ClosedRange<Seconds>) {
         if incident == nil {
-            awaitedUse = Use()
+            leaderPeakBefore = nil
             awaitedClients = [:]
         }
         incident = times
-        let earlierUses = uses.lastTwo(before: times.lowerBound)
-        if let first = earlierUses.first, let last = earlierUses.last {
-            awaitedUse.consumers.merge(Self.commonCounts(first.consumers, last.consumers), uniquingKeysWith: max)
-            awaitedUse.published.formUnion(first.published.intersection(last.published))
+        if let peak = leaderPeaks.lastTwo(before: times.lowerBound).last {
             // An earlier incident may already have skewed the leaders, so keep the lower figure.
-            let hasEarlierFigure = awaitedUse.mostLedByOneNode > 0
-            awaitedUse.mostLedByOneNode =
-                hasEarlierFigure ? min(awaitedUse.mostLedByOneNode, last.mostLedByOneNode) : last.mostLedByOneNode
+            leaderPeakBefore = min(leaderPeakBefore ?? peak, peak)
         }
         let earlierClients = connections.lastTwo(before: times.lowerBound)
         if let first = earlierClients.first, let last = earlierClients.last {
@@ -164,7 +154,6 @@ struct AftermathWatch: Sendable {
         }
         connectionsBefore = earlierClients.last?.values.reduce(0, +)
         missingClients = nil
-        queueFindings = []
         leaders = []
     }
 
@@ -177,30 +166,10 @@ struct AftermathWatch: Sendable {
         return counts
     }
 
-    /// Finds the queues whose consumers or publishers have not returned. Skips a queue that is down or has no
-    /// statistics yet, because its figures say nothing about its clients. Also notes the leaders, for `imbalance`.
-    private mutating func compare(_ queues: [QueueInfo]) {
-        var missingConsumers: [String] = []
-        var silentQueues: [String] = []
-        for queue in queues.sorted(by: { $0.id < $1.id }) where !queue.isDown {
-            guard let consumers = queue.consumers else { continue }
-            if consumers >= (awaitedUse.consumers[queue.id] ?? 0) { awaitedUse.consumers[queue.id] = nil }
-            if queue.isPublishedTo { awaitedUse.published.remove(queue.id) }
-            if let expectedConsumers = awaitedUse.consumers[queue.id] {
-                missingConsumers.append("\(queue.name) (\(consumers) of \(expectedConsumers))")
-            }
-            if awaitedUse.published.contains(queue.id) { silentQueues.append(queue.name) }
-        }
-        queueFindings =
-            (missingConsumers.isEmpty ? [] : ["Consumers are missing on \(missingConsumers.listed)."])
-            + (silentQueues.isEmpty ? [] : ["Publishing to \(silentQueues.listed) has not resumed."])
-        leaders = Self.leaders(of: queues)
-    }
-
     /// Advice to rebalance if one node leads too many quorum queues. Nil until all nodes are back, because the leaders
     /// cannot be spread before then.
     private func imbalance(in cluster: Cluster) -> String? {
-        let queuesLedByNode = Dictionary(leaders.map { ($0, 1) }, uniquingKeysWith: +)
+        let queuesLedByNode = Self.countsByNode(leaders)
         // Of two nodes that lead equally many queues, the one whose name comes first is reported.
         func leadsFewer(_ left: (key: String, value: Int), _ right: (key: String, value: Int)) -> Bool {
             left.value == right.value ? left.key > right.key : left.value < right.value
@@ -210,7 +179,7 @@ struct AftermathWatch: Sendable {
         else { return nil }
         let fairShare = (Double(leaders.count) / Double(cluster.nodes.count)).rounded(.up)
         // An imbalance that existed before the incident was not caused by it, and is not reported.
-        let isWorseThanBefore = leaderCount > awaitedUse.mostLedByOneNode
+        let isWorseThanBefore = leaderCount > leaderPeakBefore ?? 0
         let isWellAboveFairShare =
             leaderCount >= Int(fairShare) + Self.excess.queues && Double(leaderCount) > fairShare * Self.excess.factor
         guard isWorseThanBefore, isWellAboveFairShare else { return nil }
@@ -221,15 +190,8 @@ struct AftermathWatch: Sendable {
         queues.filter { $0.type == .quorum }.compactMap(\.leader)
     }
 
-    /// Summarizes how the queues are used. Exclusive queues are left out, because they do not outlive their connection.
-    private static func use(of queues: [QueueInfo]) -> Use {
-        var use = Use()
-        for queue in queues where queue.exclusive != true {
-            if let consumers = queue.consumers, consumers > 0 { use.consumers[queue.id] = consumers }
-            if queue.isPublishedTo { use.published.insert(queue.id) }
-        }
-        use.mostLedByOneNode = Dictionary(leaders(of: queues).map { ($0, 1) }, uniquingKeysWith: +).values.max() ?? 0
-        return use
+    private static func countsByNode(_ leaders: [String]) -> [String: Int] {
+        Dictionary(leaders.map { ($0, 1) }, uniquingKeysWith: +)
     }
 
     /// The number of connections of each client. A client without a name is identified by its user and host. Warren's
@@ -246,8 +208,4 @@ struct AftermathWatch: Sendable {
         }
         return Dictionary(names.map { ($0, 1) }, uniquingKeysWith: +)
     }
-}
-
-extension QueueInfo {
-    fileprivate var isPublishedTo: Bool { (self.messageStats?.publish?.rate ?? 0) > 0 }
 }

@@ -39,7 +39,7 @@ struct Demand: Equatable, Sendable {
         case .pause(let value): isPaused = value
         case .rest(let value): isResting = value
         case .setInterval(let wanted): interval = min(max(wanted, PollingLimits.minInterval), PollingLimits.maxInterval)
-        case .watch, .refresh, .purged: break
+        case .watch, .refresh, .purged, .intervened: break
         }
     }
 

@@ -71,6 +71,9 @@ struct MonitorCore: Sendable {
         store.state.interval = demand.interval
     }
 
+    /// Lets the diagnosis start from what an earlier run knew. Call this before the first event.
+    mutating func restore(_ knowledge: Knowledge) { survey?.restore(knowledge) }
+
     /// Copies the results of the health checks into the state. A change is published at once.
     private mutating func writeHealth(at now: Duration) {
         let health = cluster.health(of: store.state.cluster)
@@ -171,6 +174,7 @@ struct MonitorCore: Sendable {
         case .open(let target) where target != demand.opened: store.state.detail = Sample()
         case .watch(let queues): cluster.choose(queues)
         case .purged(let queue): store.notePurge(of: queue, at: now)
+        case .intervened(let change): survey?.record(.intervention(change), at: now)
         case .pause(let isPaused): scheduler.isPaused = isPaused
         default: break
         }

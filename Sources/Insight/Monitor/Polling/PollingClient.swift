@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import WarrenDiagnosis
 package import WarrenDrillModel
 package import WarrenManagementModel
 
@@ -23,6 +24,7 @@ package final class PollingClient: Sendable {
     private let endpoints: [Endpoint]
     private let publish: @Sendable (MonitorState) -> Void
     private let initialCore: MonitorCore
+    private let recall: (@Sendable () -> Knowledge?)?
     private let events: AsyncStream<MonitorCore.Event>
     private let inbox: AsyncStream<MonitorCore.Event>.Continuation
     private let endpointIndex = Mutex(0)
@@ -56,6 +58,7 @@ package final class PollingClient: Sendable {
     ) {
         self.endpoints = endpoints
         self.publish = publish
+        recall = diagnosis?.recall
         timelineReaders = endpoints.map { _ in TimelineReader() }
         initialCore = MonitorCore(
             addresses: endpoints.map(\.address), interval: interval, visible: visible, queues: queues,
@@ -103,6 +106,7 @@ package final class PollingClient: Sendable {
     package func run() async {
         await withDiscardingTaskGroup { group in
             var core = initialCore
+            if let knowledge = recall?() { core.restore(knowledge) }
             var timer: (time: Duration, task: Task<Void, Never>)?
             inbox.yield(.started)
             for await event in events {

@@ -122,8 +122,19 @@ extension DetailRequest {
         case .channelCount(let name):
             return try await rabbitMQ.channelCount(ofConnection: name).map { .channelCount(connection: name, $0) }
         case .nodeCounters: return nil
+        case .clusterID: return await Self.clusterID(at: endpoint).map(Reading.clusterID)
         case .links(let name): return .links(connection: name, Link.all(in: try await endpoint.sessions(of: name)))
         }
+    }
+
+    /// Nil if the ID cannot be read, whatever the reason: the diagnosis then recognises the cluster by other signs.
+    private static func clusterID(at endpoint: any Inspecting) async -> String? {
+        // RabbitMQ logs a warning for each request that it refuses.
+        guard (try? await endpoint.capabilities())?.user?.has(.policymaker) == true else { return nil }
+        let name = GlobalParameter.clusterID
+        let settings = try? await (endpoint as? any Configuring)?.settings([.globalParameter], vhost: nil, name: name)
+        guard case .string(let id)? = settings?.globalParameters.first?.value else { return nil }
+        return id
     }
 }
 

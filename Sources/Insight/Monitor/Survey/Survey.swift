@@ -15,6 +15,8 @@ package struct DiagnosisOptions: Sendable {
     package var isHurried = false
     /// Whether ``MonitorState/queueUses`` is filled in, even if no screen asks for it.
     package var findsQueueUses = false
+    /// Reads what the last run knew. It is called once, on the polling task, before the first request.
+    package var recall: @Sendable () -> Knowledge? = { nil }
     /// Called with every step of the diagnosis, so that the steps can be recorded.
     package var observer: (@Sendable (DiagnosisStep) -> Void)?
 
@@ -77,6 +79,8 @@ struct Survey: Sendable {
         diagnosis = Diagnosis(patience: options.patience, maxWaits: options.maxWaits, wallClock: wallClock)
         options.observer?(.begin(wallClock: wallClock))
     }
+
+    mutating func restore(_ knowledge: Knowledge) { diagnosis.restore(knowledge) }
 
     // MARK: Needs
 
@@ -226,7 +230,7 @@ struct Survey: Sendable {
 
     /// Passes a reading to the diagnosis, the options' observer and the ``AftermathWatch``, and notes whether the
     /// reading calls for an evaluation.
-    private mutating func record(_ reading: Reading, at now: Duration) {
+    mutating func record(_ reading: Reading, at now: Duration) {
         options.observer?(.record(reading, at: now / .seconds(1)))
         diagnosis.record(reading, at: now / .seconds(1))
         aftermath.record(reading, at: now / .seconds(1))
@@ -262,8 +266,10 @@ struct Survey: Sendable {
         options.observer?(.evaluate(at: now / .seconds(1)))
         diagnosis.evaluate(at: now / .seconds(1))
         state.problems = diagnosis.log
+        state.knowledge = diagnosis.knowledge
+        state.isReviewingKnowledge = diagnosis.isReviewingKnowledge
         state.queueUses = diagnosis.queueUses
-        state.aftermath = aftermath.evaluate(state, at: now / .seconds(1))
+        state.aftermath = aftermath.evaluate(state, absences: diagnosis.absences, at: now / .seconds(1))
         objects.replaceWaiting(by: diagnosis.requests, at: now)
     }
 

@@ -56,3 +56,8 @@ extension Sequence<String> {
     /// The names sorted, without duplicates.
     package var distinctNames: [String] { Set(map(\.exact)).sorted().map(\.wrappedValue) }
 }
+
+extension ExactName: Codable {
+    package init(from decoder: any Decoder) throws { wrappedValue = try String(from: decoder) }
+    package func encode(to encoder: any Encoder) throws { try wrappedValue.encode(to: encoder) }
+}

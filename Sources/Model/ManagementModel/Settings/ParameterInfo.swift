@@ -1,6 +1,7 @@
 /// A value for the whole broker: an item of `/api/global-parameters`.
 package struct GlobalParameter: Hashable, Sendable, Codable {
     package static let clusterName = "cluster_name"
+    package static let clusterID = "internal_cluster_id"
 
     package var name: String
     package var value: JSONValue

@@ -199,28 +199,17 @@ private func watched() throws -> ConsoleState {
         #expect(error?.description.hasPrefix("nothing was recorded in that time") == true)
     }
 
-    @Test(
-        "events and the user's actions survive a restart and are in a snapshot, each with its broker; a demo begins without"
-    )
+    @Test("the user's actions are in the history of their broker, and of no other")
     func eventsSurvive() throws {
-        let file = EventFile(beside: ActionLog(file: folder.appending(path: "actions.jsonl")))
         var state = try watched()
-        var recorder = Recorder(events: file)
+        var recorder = Recorder(
+            history: HistoryWriter(BrokerHistory(of: "production", in: folder)) { Issue.record("\($0)") })
         _ = state.update(.performed(.purgeQueue(QueueID(vhost: "/", name: "mail")), .success(.accepted)), at: state.now)
-        try recorder.save(&state)
-        let events = try file.load(of: state.brokerName)
-        #expect(events == state.eventHistory.events && events.last?.text == "you: purge queue")
-        #expect(try file.load(of: "another").isEmpty)
-        var stored = state.settings
-        stored.actionLog = ActionLog(file: folder.appending(path: "actions.jsonl"))
-        let snapshot = Snapshot(of: state.monitor, settings: stored, size: state.size, panel: .events)
-        #expect(snapshot.text.contains("you: purge queue"))
-        for isDemo in [false, true] {
-            var settings = state.settings
-            settings.hasTour = isDemo
-            var next = ConsoleState(settings: settings, monitor: state.monitor, size: state.size)
-            try next.restoreEvents(from: file)
-            #expect(next.eventHistory.events.contains { $0.text == "you: purge queue" } == !isDemo)
+        try recorder.save(&state, isLast: true)
+        func events(of broker: String) -> [LoggedEvent] {
+            BrokerHistory(of: broker, in: folder).events(until: state.wallTime, limit: 100, on: state.clock)
         }
+        #expect(Set(events(of: "production")) == Set(state.eventHistory.events))
+        #expect(events(of: "production").last?.text == "you: purge queue" && events(of: "another").isEmpty)
     }
 }

@@ -75,7 +75,7 @@ def main():
                 sys.exit("a client has failed, so the cluster was not healthy")
             samples.append((minute, field(console.pid, "status", "RssAnon") * 1024 / 1e6, len(os.listdir(f"/proc/{console.pid}/fd"))))
             print("minute {}: {:.1f} MB, {} descriptors".format(*samples[-1]), flush=True)
-        files = pathlib.Path(console.state.name).glob("warren/events.jsonl*")
+        files = pathlib.Path(console.state.name).glob("warren/history/*/*.events.jsonl")
         events = [json.loads(line)["event"] for file in files for line in file.read_text().splitlines()]
     faults = [f"alarm: {event}" for event in events if event["level"] in ("critical", "warning")]
     summary = f"{len(lives):,} queues and connections came and went; {len(faults)} alarms"

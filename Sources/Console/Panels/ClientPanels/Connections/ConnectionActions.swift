@@ -51,35 +51,6 @@ extension Precondition {
 
 extension ConsoleOrder {
     package static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> ConsoleOrder {
-        ConsoleOrder(
-            .closeConnection(name, of: client, reason: reason),
-            didEnd: { _, result in
-                guard case .success(.closed(let watch)) = result else { return [] }
-                return [.request(ReportAcks(watch: watch, client: client ?? name))]
-            })
-    }
-}
-
-/// Says in the status line whether a consumer's acks have resumed since its connection was closed.
-private struct ReportAcks: PanelRequest {
-    let watch: AckWatch
-    let client: String
-
-    func send(_ context: BrokerServices) {
-        Task {
-            let (outcome, text) = await result(at: context.endpoint)
-            context.post([.followUp(StatusMessage(outcome: outcome, text: "close \(client): \(text)"))])
-        }
-    }
-
-    private func result(at endpoint: any Inspecting) async -> (StatusMessage.Outcome, String) {
-        do {
-            guard let (queue, status) = try await watch.wait(at: endpoint) else {
-                return (.note, "its queues no longer exist")
-            }
-            return (status >= .idle ? .accepted : .failed, status.words(for: queue.name))
-        } catch {
-            return (.warning, "it is unknown whether its acks have resumed: \(error.message)")
-        }
+        ConsoleOrder(.closeConnection(name, of: client, reason: reason))
     }
 }

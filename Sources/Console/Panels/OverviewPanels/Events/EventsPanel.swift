@@ -37,9 +37,9 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
 
     package var history = EventHistory()
 
-    /// The events, newest first. Their numbering includes the events that were dropped from the history.
+    /// The events, newest first.
     private var numbered: [Entry] {
-        zip(history.dropped..., history.events).map(Entry.init).sorted {
+        zip(history.firstNumber..., history.events).map(Entry.init).sorted {
             ($0.event.time, $0.number) > ($1.event.time, $1.number)
         }
     }
@@ -55,7 +55,7 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
     private static func event(_ ref: ObjectRef?, _ state: any PanelContext) -> LoggedEvent? {
         guard let ref, let number = Int(ref.id.name) else { return nil }
         let history = state[Self.self].history
-        let index = number - history.dropped
+        let index = number - history.firstNumber
         return history.events.indices.contains(index) ? history.events[index] : nil
     }
 
@@ -81,9 +81,9 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
 
     /// Records what has changed on the live broker, and reloads the list if it is open and has new events.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        let countBefore = history.dropped + history.events.count
+        let countBefore = history.firstNumber + history.events.count
         if !state.isReplay { history.observe(state.liveMonitor) }
-        let hasNewEvents = history.dropped + history.events.count > countBefore
+        let hasNewEvents = history.firstNumber + history.events.count > countBefore
         return state.panel == .events && hasNewEvents ? [.reload(.events)] : []
     }
 }

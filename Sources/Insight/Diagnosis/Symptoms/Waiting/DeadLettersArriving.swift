@@ -95,8 +95,10 @@ struct DeadLettersArriving: ProblemRule {
             let outflow = source.history.map(\.firstDeliveries).rate(over: window)
             let traffic = max(inflow, outflow)
             if traffic > 0 { return min(1, failureRate / traffic) }
-            // A source that was read only once has no rates yet. Report a share of 0, because nil would raise an alarm.
-            return source.history.span == 0 ? 0 : nil
+            // A source has no rates for that time if it was read only once, or if a restart has reset its counters.
+            // Report a share of 0, because nil would raise an alarm.
+            let wasReset = source.history.span + 2 * queue.facts.lag < min(window, queue.total.span)
+            return source.history.span == 0 || wasReset ? 0 : nil
         }
         let sources = queue.failingSources
         let provenOrigins = sources.compactMap { source -> (rate: Double, origin: Origin)? in

@@ -8,6 +8,10 @@ struct WaitLimits: Sendable {
 
     init(_ maxWaits: [MaxWait]) { limits = maxWaits.map { ($0.pattern, Glob($0.pattern), Seconds($0.seconds)) } }
 
+    var secondsByPattern: [String: Seconds] {
+        Dictionary(limits.map { ($0.pattern, $0.seconds) }) { first, _ in first }
+    }
+
     /// The patterns that match no queue, and so may be misspelt.
     func unusedPatterns(in queues: QueueTable) -> [String] {
         limits.filter { limit in !queues.ids.contains { limit.names.matches($0.name) } }.map(\.pattern)
