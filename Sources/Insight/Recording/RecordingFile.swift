@@ -150,7 +150,7 @@ package struct Recording: Sendable {
         let notARecording = RecordingError(
             description: "\(path) is not a Warren recording; make one with 'warren watch --record'")
         let json = JSONDecoder()
-        if skipsLists { json.userInfo[.skipsLists] = true }
+        if skipsLists, let key = CodingUserInfoKey.skipsLists { json.userInfo[key] = true }
         let isCutOff = try readLines(path) { line throws(RecordingError) in
             lineNumber += 1
             // The first line is the head.

@@ -96,7 +96,8 @@ extension RecordingLine.Part {
     init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         let name = decoder.codingPath.last?.stringValue ?? ""
-        let isSkipped = decoder.userInfo[.skipsLists] != nil && Self.listsOfClients.contains(name)
+        let isSkipped =
+            Self.listsOfClients.contains(name) && decoder.userInfo.contains { $0.key == CodingUserInfoKey.skipsLists }
         value = isSkipped ? nil : try container.decodeIfPresent(Value.self, forKey: .value)
         at = try container.decodeIfPresent(Milliseconds.self, forKey: .at)
         every = try container.decode(Milliseconds.self, forKey: .every)
@@ -105,8 +106,8 @@ extension RecordingLine.Part {
 }
 
 extension CodingUserInfoKey {
-    /// If it is set, the lists of exchanges and clients are not decoded. The initialiser never fails.
-    static let skipsLists = CodingUserInfoKey(rawValue: "skipsLists")!
+    /// If it is set, the lists of exchanges and clients are not decoded.
+    static let skipsLists = CodingUserInfoKey(rawValue: "skipsLists")
 }
 
 /// Turns moments into lines.
