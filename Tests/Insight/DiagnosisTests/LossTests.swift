@@ -229,6 +229,25 @@ struct LossTests {
         #expect(watch.raised.isEmpty && watch.verdict.balance?.totals?.lost == 0)
     }
 
+    @Test("a purge is no loss even if a new batch arrives before the next reading")
+    func purgeAndRefill() throws {
+        let watch = try Watch(minutes: 8) {
+            let elapsed = max(0, $0.time - 100)
+            if $0.time < 100 {
+                $0.consumed("orders", Self.toDeadLetters, ready: 900)
+            } else {
+                // The acks are sometimes counted a little late.
+                $0.consumed(
+                    "orders", Self.toDeadLetters, ready: 2_500 - elapsed * 3 / 2, unacked: 10, acked: 2 * elapsed,
+                    unread: 900 + min(elapsed / 10, 12))
+            }
+            $0.queue("orders.dlq")
+            $0.exchange("dead", to: ["orders.dlq"])
+        }
+        #expect(watch.raised == ["warning work-waits orders"])
+        #expect(watch.verdict.balance?.totals?.lost == 0)
+    }
+
     @Test("messages that leave unread are lost dead letters only if they can have expired", arguments: [false, true])
     func unreadDeadLetters(hasTTL: Bool) throws {
         let watch = try Watch(minutes: 4) {

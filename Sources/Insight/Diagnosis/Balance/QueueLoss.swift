@@ -64,8 +64,8 @@ struct QueueLoss: Sendable {
         let (queue, reason) = LossReason.find(among: members, in: group)
         if queue.dropsOnPurpose(for: reason) { return .intended }
         if queue.mayBeHarmless(course, reason: reason) {
-            // Messages that were published and purged between two readings leave no other trace.
-            guard course.duration > queue.facts.comparableTime else { return .intended }
+            // A purge leaves no other trace if messages were published between the same two readings.
+            guard course.bulkDuration > queue.facts.comparableTime else { return .intended }
             let isExpected = reason != .unknown && queue.isLikelyToDeadLetterUnread
             guard isExpected || queue.isLossCredible(course) else { return .doubtful }
         }
@@ -167,6 +167,17 @@ struct QueueLoss: Sendable {
                 + "\(balance.left.grouped) were finished. At least \(count.grouped) of the rest are in no queue.",
             pause < 1 ? "The loss is still growing." : "The loss last grew \(pause.asAge) ago.",
         ]
+    }
+}
+
+extension Loss {
+    /// The share of a loss that may come from the timing of the readings.
+    private static let tailShare = 0.05
+
+    /// The seconds in which nearly all of it grew.
+    fileprivate var bulkDuration: Seconds {
+        let bulk = rises.first { Double($0.count) >= (1 - Self.tailShare) * Double(count) }
+        return bulk.map { $0.time - rises[0].time } ?? duration
     }
 }
 
