@@ -12,7 +12,7 @@ import WarrenTerminal
 /// `warren replay`: the console on a recording, its report, or the report on a broker's history.
 struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     static let configuration = CommandConfiguration(
-        commandName: "replay", abstract: "Open a recording, or report what has happened on a broker.",
+        commandName: "replay", abstract: "Open a recording, or report on a broker's history.",
         usage: """
             warren replay [<options>] <file>
             warren replay [<options>] <address>

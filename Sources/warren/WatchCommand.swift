@@ -13,7 +13,7 @@ import WarrenRemote
 /// `warren watch`: the console without a screen.
 struct WatchCommand: AsyncParsableCommand, LoggingCommand {
     static let configuration = CommandConfiguration(
-        commandName: "watch", abstract: "Watch a broker without a terminal, and tell you of problems.",
+        commandName: "watch", abstract: "Watch a broker all night, and notify you of problems.",
         discussion: """
             It runs until ctrl-c or SIGTERM. It prints each event, runs the notify command of config.yaml, and keeps the \
             broker's history. To see what has happened, open the console on the same address and type :events or :goto 03:10, or run \
