@@ -47,10 +47,10 @@ package final class HistoryWriter: Sendable {
 
 /// Decides which states of a run are worth their bytes, and writes them.
 struct HistoryFiles {
-    /// The average that the recordings of a run may grow by: 35 MB a day, however large the broker is.
-    private static let bytesPerSecond = 400.0
+    /// The average that the recordings of a run may grow by: 30 MB a day, however large the broker is.
+    private static let bytesPerSecond = 350.0
     /// The bytes that are set aside for the moments of events, which are written at once.
-    private static let reserve = 500_000.0
+    private static let reserve = 250_000.0
     /// The shortest time between two moments, without and with an event. A run's first moment waits as long, so a
     /// check leaves only its last.
     private static let minIntervals: (usual: Seconds, withEvent: Seconds) = (30, 1)
