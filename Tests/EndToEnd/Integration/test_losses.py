@@ -47,7 +47,7 @@ def test_own_expirations_and_dead_letters_of_some_keys_are_found_beside_namesake
     def reject(tag):
         channel.basic_reject(tag, requeue=False)
 
-    for _ in range(150):
+    for _ in range(300):
         for key in "order.paid", *["order.refunded"] * 3:
             channel.basic_publish("shop", key, b"order")
             channel.basic_publish("", "codes", b"code", pika.BasicProperties(expiration="10000"))
@@ -59,7 +59,7 @@ def test_own_expirations_and_dead_letters_of_some_keys_are_found_beside_namesake
     report = json.loads(place.warren("check", "--for", 0, "--format", "json").stdout)
     assert report["verdict"] == "problems"
     lost = {each["name"]: each["lost"] for each in report["balance"]["losses"]}
-    assert 75 <= lost["orders"] <= 150 and 225 <= lost["codes"] <= 450, report
+    assert 150 <= lost["orders"] <= 300 and 450 <= lost["codes"] <= 900, report
 
 
 def test_counters_that_went_with_a_consumer_s_node_are_no_loss(binary):
