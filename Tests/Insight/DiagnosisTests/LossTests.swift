@@ -229,6 +229,33 @@ struct LossTests {
         #expect(watch.raised.isEmpty && watch.verdict.balance?.totals?.lost == 0)
     }
 
+    @Test("dead letters that are lost beside a growing backlog are found", arguments: [true, false])
+    func lossBesideBacklog(isLosing: Bool) throws {
+        let watch = try Watch(minutes: 8) {
+            let backlog = $0.time * 3 / 2
+            let rejected = $0.time / 4
+            $0.consumed(
+                "orders", Self.toDeadLetters, ready: backlog, unacked: 1, acked: $0.time / 2, rejected: rejected)
+            $0.queue("orders.dlq", ready: isLosing ? rejected / 2 : rejected, more: ["message_stats": .null])
+            $0.exchange("dead", to: ["orders.dlq"])
+        }
+        #expect(watch.raised.contains("critical dead-letters-lost orders") == isLosing)
+    }
+
+    @Test("messages that are requeued behind the backlog are no lost dead letters")
+    func requeuedBehindBacklog() throws {
+        let watch = try Watch(minutes: 8) {
+            let returned = $0.time / 3
+            let counts = ["publish": 3 * $0.time, "deliver_get": $0.time + returned, "ack": $0.time * 4 / 5]
+            let stats = JSONValue.object(counts.mapValues(JSONValue.integer))
+            $0.queue("orders", Self.toDeadLetters, ready: 2 * $0.time, more: ["message_stats": stats])
+            $0.consumer("worker", of: "orders", acked: $0.time * 4 / 5)
+            $0.queue("orders.dlq", ready: $0.time / 5, more: ["message_stats": .null])
+            $0.exchange("dead", to: ["orders.dlq"])
+        }
+        #expect(watch.verdict.balance?.totals?.lost == 0)
+    }
+
     @Test("a purge is no loss even if a new batch arrives before the next reading")
     func purgeAndRefill() throws {
         let watch = try Watch(minutes: 8) {

@@ -18,6 +18,9 @@ struct Balances {
         var passedOn = 0
     }
 
+    /// The sum of a group's deliveries shows a loss only if that is at most this many times what the whole sum misses.
+    private static let maxSharperRatio = 3
+
     private(set) var entries: [Entry] = []
     /// The losses of the last ten minutes, except for the intended ones.
     private(set) var losses: [QueueLoss] = []
@@ -84,21 +87,31 @@ struct Balances {
 
         // Where dead letters count as publishes, any publish to a target may be one of them.
         let recounted = facts.observed.traits.has(.omitsArrivingDeadLetters) ? [] : group.targets
-        let histories = members.map { member in
-            member.samples { (recounted.contains(member.id) ? 0 : $0.published, $0.settled, $0.total) }
-        }
-        let ttl = members.filter(\.deadLetterFate.isLost).compactMap(\.ttl).min()
+        let ttl = members.filter(\.mayLoseExpired).compactMap(\.ttl).min()
         let since = members.map(\.countedSince).max() ?? 0
-        guard
-            let balance = Balance(
+        func sum(_ figures: (QueueID, StatsSample) -> (entered: Int, left: Int, held: Int)) -> Balance? {
+            let histories = members.map { member in member.samples { figures(member.id, $0) } }
+            return Balance(
                 histories, timing: facts.timing, since: since, ttl: ttl, wasLosing: members.contains(where: \.wasLosing)
             )
+        }
+        func allFigures(of id: QueueID, _ sample: StatsSample) -> (entered: Int, left: Int, held: Int) {
+            (recounted.contains(id) ? 0 : sample.published, sample.settled, sample.total)
+        }
+        guard let balance = sum(allFigures)
         else {
             for id in group.sources { uncounted[id] = .brief }
             return
         }
+        var course = balance.loss
+        // The timing of a source's backlog can hide a small loss of rejected messages. A sum without it is sharper.
+        if course == nil, balance.missing > Balance.tolerance, group.targets.isDisjoint(with: group.sources) {
+            let ofDeliveries = sum { group.sources.contains($0) ? $1.deliveryFigures : allFigures(of: $0, $1) }
+            // It also misses messages that were requeued behind the backlog, so the whole sum must bear it out.
+            course = ofDeliveries?.loss.flatMap { $0.count <= Self.maxSharperRatio * balance.missing ? $0 : nil }
+        }
         var entry = Entry(queues: group.queues, balance: balance, removed: balance.purged)
-        switch QueueLoss.judge(balance, of: members, in: group) {
+        switch QueueLoss.judge(course, in: balance, of: members, group: group) {
         case .whole where balance.hasSurplus:
             for id in group.sources { uncounted[id] = .otherPublishers }
             return
@@ -159,6 +172,11 @@ extension QueueFacts {
         let mayRefuse = rules.refusesWhenFull && undelivered?.loss != nil
         guard !facts.observed.traits.has(.omitsArrivingDeadLetters), !mayRefuse else { return false }
         return facts.routing?.routesAllDeadLetters(of: id, rules) == true
+    }
+
+    /// Whether a message that expires may reach no queue.
+    fileprivate var mayLoseExpired: Bool {
+        deadLetterFate.isLost || facts.routing?.routesAllDeadLetters(of: id, rules) == false
     }
 
     fileprivate var wasLosing: Bool {

@@ -58,9 +58,9 @@ struct QueueLoss: Sendable {
     private let balance: Balance
     private var now: Seconds
 
-    /// Decides what the balance of a group means. `members` are its queues.
-    static func judge(_ balance: Balance, of members: [QueueFacts], in group: QueueGroup) -> Meaning {
-        guard let course = balance.loss else { return .whole }
+    /// Decides what the balance of a group means. `course` is the loss that it shows, and `members` are its queues.
+    static func judge(_ course: Loss?, in balance: Balance, of members: [QueueFacts], group: QueueGroup) -> Meaning {
+        guard let course else { return .whole }
         let (queue, reason) = LossReason.find(among: members, in: group)
         if queue.dropsOnPurpose(for: reason) { return .intended }
         if queue.mayBeHarmless(course, reason: reason) {

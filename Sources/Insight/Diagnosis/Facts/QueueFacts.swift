@@ -321,7 +321,7 @@ final class QueueFacts {
     /// The part of ``departures`` that was never delivered: refused, expired or dropped at a limit.
     lazy var undelivered = balance { ($0.published, $0.firstDeliveries, $0.ready) }
     /// The part of ``departures`` that was delivered, and not acknowledged.
-    lazy var rejections = balance { ($0.firstDeliveries, $0.settled, $0.unacked + $0.keptBack) }
+    lazy var rejections = balance(of: \.deliveryFigures)
 
     /// The messages that keep leaving the queue without being delivered; nil if none do.
     var ongoingUnread: Loss? { undelivered?.loss.flatMap { facts.continues($0) ? $0 : nil } }

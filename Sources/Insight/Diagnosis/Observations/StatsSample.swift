@@ -27,6 +27,8 @@ struct StatsSample: Hashable, Sendable {
     var unroutable: Int { dropped + returned }
     /// What was published, what was finished and what is still there.
     var balanceFigures: (entered: Int, left: Int, held: Int) { (published, settled, total) }
+    /// The same for the messages that were delivered.
+    var deliveryFigures: (entered: Int, left: Int, held: Int) { (firstDeliveries, settled, unacked + keptBack) }
     /// Rises by one for each message that leaves a queue without an ack.
     var missing: Int { published - settled - total }
     /// Rises by one for each message that leaves a queue without ever being delivered.
