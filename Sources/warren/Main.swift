@@ -20,11 +20,10 @@ enum Main {
             end(with: error)
         }
         let opensScreen = parsedCommand is any ConsoleHost && Screen.isAvailable
-        if opensScreen {
-            // Block the signals before any thread starts, so that only the screen receives them.
-            Screen.blockSignals()
-            keepMemorySmall()
-        }
+        // Block the signals before any thread starts, so that only the screen receives them.
+        if opensScreen { Screen.blockSignals() }
+        let isWatcher = parsedCommand is WatchCommand || parsedCommand is RecordCommand
+        if opensScreen || isWatcher { keepMemorySmall() }
         let command = SendableCommand(parsedCommand)
         let commandEnded = DispatchSemaphore(value: 0)
         Task.detached {
