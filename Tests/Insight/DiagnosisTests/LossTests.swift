@@ -57,6 +57,15 @@ struct LossTests {
         #expect(watch.verdict.notes.first?.problem.summary.hasPrefix("lost 80 messages, the last") == true)
     }
 
+    @Test("one burst in the backlog does not hide a trickle of rejections")
+    func trickleBesideBurst() throws {
+        let watch = try Watch(minutes: 5) {
+            let burst = (100..<120).contains($0.time) ? 40 : 0
+            $0.consumed("orders", ready: burst, acked: 2 * $0.time - burst, rejected: $0.time / 16)
+        }
+        #expect(watch.alarms == ["critical dead-letters-lost orders"])
+    }
+
     @Test("a loss becomes a note as soon as its queue gets a dead-letter queue, and stays in the balance")
     func repair() throws {
         var watch = try Watch(minutes: 4) { $0.consumed("orders", acked: 3 * $0.time, rejected: $0.time) }

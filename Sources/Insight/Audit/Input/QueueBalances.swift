@@ -67,7 +67,8 @@ struct QueueBalances: Sendable {
     {
         let countable = suspects.filter(counter.isCounted)
         var pasts = try await Self.pasts(of: countable, samples)
-        let departures = pasts.compactMapValues { counter.balance(of: [$0], ttl: nil) }
+        var departures: [QueueID: Balance] = [:]
+        for (id, past) in pasts { departures[id] = counter.balance(of: [past], ttl: counter.ttl(of: id)) }
         var uncounted = suspects.count - departures.count
 
         let sources = countable.filter { departures[$0]?.loss != nil }
@@ -79,7 +80,7 @@ struct QueueBalances: Sendable {
 
         for group in groups {
             let histories = group.queues.compactMap { pasts[$0] }
-            let ttl = group.queues.compactMap { counter.rules[$0]?.ttlUntilLoss }.min()
+            let ttl = group.queues.filter(counter.mayLoseExpired).compactMap(counter.ttl).min()
             guard histories.count == group.queues.count, let balance = counter.balance(of: histories, ttl: ttl) else {
                 uncounted += group.sources.count
                 continue
@@ -153,6 +154,14 @@ struct QueueBalances: Sendable {
             isCounted(id) ? rules[id].flatMap { routing.balanceTargets(of: id, $0) } : nil
         }
 
+        /// In seconds.
+        func ttl(of id: QueueID) -> Double? { rules[id]?.messageTTL.map { Double($0) / 1_000 } }
+
+        /// Whether a message that expires may reach no queue.
+        func mayLoseExpired(_ id: QueueID) -> Bool {
+            rules[id].map { !routing.routesAllDeadLetters(of: id, $0) } ?? false
+        }
+
         func balance(of pasts: [KeptCounters], ttl: Double?) -> Balance? {
             Balance(pasts.map(\.balanceSamples), timing: timing, since: since, ttl: ttl)
         }
@@ -170,9 +179,6 @@ extension QueueInfo {
 
 extension QueueRules {
     fileprivate var refusesAtLimit: Bool { limitsLength && refusesWhenFull }
-
-    /// The seconds after which a message expires without being dead-lettered.
-    fileprivate var ttlUntilLoss: Double? { deadLetterExchange == nil ? messageTTL.map { Double($0) / 1_000 } : nil }
 
     fileprivate func refuses(_ queue: QueueInfo) -> Bool {
         let length = (queue.messages ?? 0) &- (queue.messagesUnacknowledged ?? 0)

@@ -33,7 +33,7 @@ struct Balances {
 
     init(_ facts: Facts) {
         let queues = facts.queues.filter(\.hasRecentFigures)
-        let sources = queues.filter { $0.departures?.loss != nil && !$0.passesDeadLettersOn }
+        let sources = queues.filter { $0.hasUnackedDepartures && !$0.passesDeadLettersOn }
         let (groups, unfollowed) = QueueGroup.all(from: sources.map(\.id)) { id in
             facts.queue(id).flatMap { $0.obstacle == nil ? $0.balanceTargets : nil }
         }
@@ -165,6 +165,14 @@ extension QueueFacts {
         if !facts.hasCounters { return .noStatistics }
         if !isServing { return .nodeChange }
         return record.type != .stream && isCounted ? nil : .otherConsumers
+    }
+
+    /// Whether messages are proven to leave it without an ack. One burst in its backlog can hide a trickle of them in
+    /// the whole sum, but not in that of its deliveries.
+    fileprivate var hasUnackedDepartures: Bool {
+        guard let departures else { return false }
+        if departures.loss != nil { return true }
+        return departures.missing > Balance.tolerance && rejections?.loss != nil
     }
 
     /// Whether its dead letters are certain to be counted in the balance of another queue.
