@@ -111,7 +111,8 @@ let insight: [Target] = [
         ],
         flags: small),
     module(
-        "Insight/Monitor", ["Basics", "Cluster", "Diagnosis", "DrillModel", "ManagementModel", "Pattern"], flags: hot),
+        "Insight/Monitor", ["Basics", "Cluster", "Diagnosis", "DrillModel", "ManagementModel", "Pattern", "Topology"],
+        flags: hot),
     module("Insight/Diagnosis", ["Basics", "Cluster", "ManagementModel", "Pattern", "Topology"], flags: small + hot),
     module("Insight/Cluster", ["Basics", "ManagementModel"], flags: small + hot),
     module("Insight/Audit", ["Basics", "DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),

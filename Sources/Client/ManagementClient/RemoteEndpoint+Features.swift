@@ -6,6 +6,10 @@ extension RemoteEndpoint: FeatureInspecting {
         try await get("/api/feature-flags", "the list of feature flags", tag: "management")
     }
 
+    package func usedDeprecatedFeatures() async throws(EndpointError) -> [FeatureFlag] {
+        try await get("/api/deprecated-features/used", "the deprecated features in use", tag: "management")
+    }
+
     /// - Throws: `forbidden` without the tag administrator.
     package func enableFeatureFlag(_ name: String) async throws(EndpointError) {
         try await send(

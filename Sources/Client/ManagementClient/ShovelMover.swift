@@ -96,6 +96,13 @@ extension RemoteEndpoint {
                     body: try HTTPTransport.encode(body)))
         } catch .refused(_, let reason) where reason.contains("component shovel not found") {
             throw .notBegun("the move", reason: "the broker has no shovel plugin (rabbitmq_shovel)")
+        } catch let error where error.isRefusal {
+            let broker = try await capabilities()
+            guard broker.has(.shovelsNeedPasswords), broker.user?.has(.administrator) == false else { throw error }
+            throw .notBegun(
+                "the move",
+                reason: "since RabbitMQ 4.4.1, only an administrator may start this shovel. "
+                    + "Move the messages over AMQP, or log in as an administrator (\(error.reason))")
         }
     }
 

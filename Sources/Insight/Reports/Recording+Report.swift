@@ -527,9 +527,8 @@ private struct Report {
 
     private func outage(of id: QueueID, leaderless period: ClusterLog.Period, pause: DeliveryPause?) -> QueueOutage {
         let name = id.name
-        let observedSteps = log.flows[queue: id]?.samples.keys.map(QueueFlow.start) ?? []
-        let wasObserved = observedSteps.contains { $0 > period.from && $0 < period.until + DeliveryPause.minLength }
-        let pauseCells = pause.map(cells) ?? [wasObserved ? "none seen" : "not measured", ""]
+        // A queue that is down takes no messages, so none is seen to wait.
+        let pauseCells = pause.map(cells) ?? ["not measured", ""]
         let start = startText(of: period)
         let length = lengthText(of: period)
         var outage: Interruption = ("\(name) was unavailable from \(start) for \(length)", period.likelyLength)
@@ -662,7 +661,7 @@ private struct Report {
     private var unmeasuredFlowSentences: [String] {
         let gaps = log.incidents.filter { reachesIntoReport(until: $0.at) }.compactMap { incident -> String? in
             let lines = FailoverTimeline(log, width: 1, incident: incident).queues
-            let names = lines.filter { $0.flow?.delivery == .unknown && !$0.wasDown }.map(\.id.name)
+            let names = lines.filter { $0.flow?.isMeasured == false && !$0.wasDown }.map(\.id.name)
             return names.isEmpty
                 ? nil : "Some deliveries of \(escaped(names.listed)) after \(clock(logged: incident.at))."
         }

@@ -47,6 +47,8 @@ package struct MoveNotice: Hashable, Sendable {
         if order.target == .origin {
             details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters are reset.")
         }
+        // The source and the target may have the same hazard, such as a release that is not tested.
+        warnings = warnings.uniqued()
         if needsSafetyCopy { warnOfSafetyCopy(order) }
         // Without a copy, a message that has to stay is at risk even after it has arrived.
         if takesUnreadMessages, plan.limitsUnsavedMessages, order.safetyCopies != nil {
@@ -64,7 +66,7 @@ package struct MoveNotice: Hashable, Sendable {
         if !order.listed.isEmpty { describeListed(plan) }
         if order.listed.isEmpty || order.remainder > 0 { describeUnread(plan) }
         warnOfOtherPublishers()
-        targetWarnings = Array(warnings.dropFirst(earlierWarningCount))
+        targetWarnings = Array(warnings.dropFirst(earlierWarningCount)).uniqued()
     }
 
     /// Says where messages that could be dropped are saved first. If no copy is kept, it says so and sets
@@ -109,6 +111,12 @@ package struct MoveNotice: Hashable, Sendable {
             warnings.append(appliesOnlyOnFailure ? Self.earlyStopPrefix + sentence : sentence)
         }
         if order.holdsMessages { describePuttingBack(into: source) }
+        let heldBack = source.queue.heldBack
+        if heldBack > 0 {
+            details.append(
+                "Not included: \(heldBack.counting("message")) that no client can read yet, "
+                    + "because of a delay or as dead letters on their way.")
+        }
     }
 
     private mutating func describePuttingBack(into source: QueueBehaviour) {
@@ -137,8 +145,9 @@ package struct MoveNotice: Hashable, Sendable {
             }
         }
         for (hazard, queues) in queuesByHazard {
+            let isOfBroker = if case .unknownRelease = hazard { true } else { false }
             let otherQueues =
-                queues.count > 1 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
+                queues.count > 1 && !isOfBroker ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
             warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
             warnsOfTarget = true
             // After a copy or a restore the original still exists, so only a move needs a safety copy.
@@ -358,6 +367,8 @@ extension StayReason {
                 + "the target could drop \(them) and no copy is kept; the message browser says why, and can move \(them)"
         case .notPermitted: stay + "the user has no write permission for \(their) exchange or routing key"
         case .readdressing: stay + "\(their) exchange or routing key would change (--allow-readdressing accepts that)"
+        case .notDue:
+            stay + "a quorum queue would hold \(them) until \(their) x-opt-delivery-time; convert the queue after that"
         case .otherProtocol:
             stay + "AMQP 1.0 or MQTT fields would be lost; use the message browser, or --allow-conversion"
         }

@@ -380,6 +380,18 @@ package struct MovePlan: Sendable {
 }
 
 extension ReadMessage {
+    /// The header with which a publisher schedules a message in a quorum queue (RabbitMQ 4.4).
+    static let deliveryTimeHeader = "x-opt-delivery-time"
+
+    /// Whether a quorum queue that schedules messages would hold this one back. The header has milliseconds since
+    /// 1970 as an integer, or seconds as a timestamp.
+    var isScheduledForLater: Bool {
+        guard let time = properties.headers?[Self.deliveryTimeHeader] else { return false }
+        let dueSeconds: Int? =
+            if case .timestamp = time { time.seconds } else { time.integer.map { Int(clamping: $0 / 1_000) } }
+        return dueSeconds ?? 0 > receivedAt / 1_000
+    }
+
     /// The routing key and the keys in the `CC` header. An earlier move or save may have renamed that header to
     /// `CC-moved`.
     var keys: [RoutingKey] {

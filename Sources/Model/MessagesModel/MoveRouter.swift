@@ -22,6 +22,8 @@ package enum StayReason: CaseIterable, Sendable {
     case notPermitted
     /// A conversion would have to change the message's exchange or routing key, and the user has not agreed to that.
     case readdressing
+    /// It is scheduled for later, so a conversion could not read it from its temporary quorum queue.
+    case notDue
 }
 
 /// How one message is published, and where it arrives.
@@ -154,6 +156,9 @@ package struct MoveRouter: Sendable {
         guard let topology = plan.target else {
             // The order publishes nothing (it saves or deletes), so there is no route to find.
             return .goes(Placement(exchange: message.originalExchange, key: message.key))
+        }
+        if order.conversionLeg == .out, topology.schedulesMessages, message.isScheduledForLater {
+            return .stays(.notDue)
         }
         var address = Address(exchange: message.originalExchange.exact, keys: message.keys)
         if order.target == .origin {

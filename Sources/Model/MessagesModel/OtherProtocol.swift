@@ -34,7 +34,9 @@ package enum OtherProtocol: CaseIterable, Sendable {
     /// Detects the protocol that a message was published with from its ``markers``. Most converted messages have no
     /// marker, and give nil.
     init?(of message: ReadMessage) {
-        let names = (message.properties.headers?.pairs.map(\.name) ?? []) + [message.properties.type ?? ""]
+        // Any client may schedule a message, so that header is no marker.
+        let headers = message.properties.headers?.pairs.map(\.name).filter { $0 != ReadMessage.deliveryTimeHeader }
+        let names = (headers ?? []) + [message.properties.type ?? ""]
         guard let marker = Self.markers.first(where: { marker in names.contains { $0.hasPrefix(marker.text) } }) else {
             return nil
         }

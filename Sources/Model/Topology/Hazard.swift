@@ -52,7 +52,7 @@ package struct ReturnReport: Hashable, Sendable {
 
 extension Hazard {
     /// How far the clocks of publishers, brokers and this machine may differ, in seconds.
-    static let clockMargin = 5 * 60
+    package static let clockMargin = 5 * 60
 
     /// Whether the report proves that this hazard did not drop a message that was held and then requeued. False means
     /// only that the message may have been dropped.

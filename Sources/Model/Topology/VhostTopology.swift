@@ -42,6 +42,9 @@ package final class VhostTopology: Sendable {
             policies: needsPolicies ? try await endpoint.allPolicies(vhost: vhost) : [])
     }
 
+    /// Whether its quorum queues hold a message back until the time that its publisher has set.
+    package var schedulesMessages: Bool { broker.has(.scheduledMessages) }
+
     /// Whether the user is an administrator, or the broker has no users.
     package var isAdministrator: Bool { broker.user?.has(.administrator) != false }
 
@@ -313,6 +316,13 @@ extension QueueBehaviour {
         let needsConsumerCount = rules.dropsHead || rules.expires != nil || queue.autoDelete == true
         if queue.consumers == nil, needsConsumerCount {
             queue.consumers = try await endpoint.listedQueue(id, withStatistics: true).consumers
+        }
+        // Only the counts show the scheduled messages, which no action can read.
+        if queue.messages == nil, queue.type == .quorum, broker.has(.scheduledMessages) {
+            let counted = try await endpoint.listedQueue(id, withStatistics: false)
+            queue.messages = counted.messages
+            queue.messagesReady = counted.messagesReady
+            queue.messagesUnacknowledged = counted.messagesUnacknowledged
         }
         let nodes = try await nodesWithVersions(for: queue, at: endpoint)
         let behaviour = QueueBehaviour(queue, on: broker, nodes: nodes, in: topology)

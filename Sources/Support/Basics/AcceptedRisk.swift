@@ -3,6 +3,7 @@ package struct AcceptedRisk: Hashable, Sendable {
     /// The raw values are those of `--accept`.
     package enum Kind: String, CaseIterable, Sendable {
         case unavailableQueues = "unavailable-queues"
+        case lostMessages = "lost-messages"
         case transientQueues = "transient-queues"
         case deletedQueues = "deleted-queues"
         case unverifiedStreams = "unverified-streams"

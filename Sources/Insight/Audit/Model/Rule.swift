@@ -13,6 +13,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     case brokenAlternate = "broken-alternate-exchange"
     case transientExchange = "transient-exchange"
     case brokenBinding = "broken-binding"
+    case selectorLost = "selector-lost-on-restart"
 
     // In the queue.
     case transientQueue = "transient-queue"
@@ -63,6 +64,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .brokenAlternate: "An alternate exchange does not exist or leads to no queue."
         case .transientExchange: "A transient exchange leads to a durable queue."
         case .brokenBinding: "A definitions file binds a queue or an exchange that it does not declare."
+        case .selectorLost: "The selectors of a JMS topic exchange match nothing after a restart."
         case .transientQueue: "A queue is not durable; RabbitMQ 4 deprecates such queues."
         case .transientMessages: "A durable classic queue holds transient messages."
         case .autoDeleteQueue: "A durable queue is deleted with its last consumer."
@@ -104,7 +106,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
             .confirms
         case .transientExchange, .transientQueue, .transientMessages, .autoDeleteQueue, .queueExpiry, .dropHead,
             .messageExpiry, .deadLetterMissing, .deadLetterUnroutable, .deadLetterCycle, .deadLetterUnsafe,
-            .backlogDeleted, .brokenBinding:
+            .backlogDeleted, .brokenBinding, .selectorLost:
             .durability
         case .autoAck, .messagesDiscarded: .acks
         case .noPrefetch: .prefetch

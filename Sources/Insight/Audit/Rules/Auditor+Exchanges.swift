@@ -19,7 +19,7 @@ extension Auditor {
             [
                 brokenAlternateFinding(for: exchange),
                 fallbackExchanges.contains(exchange.info.id) ? nil : unboundFinding(exchange),
-                transientFinding(exchange),
+                transientFinding(exchange), selectorFinding(exchange),
             ]
             .compactMap { $0 }
         }
@@ -180,6 +180,28 @@ extension Auditor {
                     + "queues are bound again.",
             remedy: "Recreate the exchange as durable.",
             queues: Set(durableBindings.map { QueueID(vhost: $0.vhost, name: $0.destination) }).sorted())
+    }
+
+    /// A finding if durable queues are bound to a JMS topic exchange, and the broker may use Khepri.
+    private func selectorFinding(_ exchange: RoutingExchange) -> Finding? {
+        let bindings = durableSelectorBindings(of: exchange)
+        guard snapshot.broker.has(.mayLoseSelectors), let first = bindings.first else { return nil }
+        let isCertain = snapshot.broker.has(.raftMetadata)
+        return finding(
+            .selectorLost, isCertain ? .critical : .warning, exchange.info,
+            behind: [Path.Step(.queue, first.destination, via: "a selector")],
+            loss: (isCertain ? "After" : "With khepri_db enabled, after")
+                + " a restart of the broker its selectors match nothing, although the bindings are still listed.",
+            remedy: "After each restart, remove the bindings and let the subscribers create them again.",
+            queues: Set(bindings.map(\.destinationID)).sorted())
+    }
+
+    /// The bindings of a JMS topic exchange that have a selector, and whose queues survive a restart.
+    func durableSelectorBindings(of exchange: RoutingExchange) -> [BindingInfo] {
+        guard exchange.type == "x-jms-topic" else { return [] }
+        return exchange.bindings.filter {
+            $0.arguments["rjms_erlang_selector"] != nil && queuesByID[$0.destinationID]?.isDurable == true
+        }
     }
 
     /// A Warren cluster and RabbitMQ 4.3 keep all declarations in a Raft log, so transient exchanges survive a restart.

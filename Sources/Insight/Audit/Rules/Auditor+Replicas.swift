@@ -1,4 +1,5 @@
 import WarrenManagementModel
+import WarrenTopology
 
 /// The rules about the failure of a node.
 extension Auditor {
@@ -96,9 +97,30 @@ extension Auditor {
             loss:
                 "Its messages are only on \(queue.info.node ?? "one node"): they are lost with that disk, and "
                 + "the queue accepts none while that node is down.",
-            remedy: hasTwoNodes
-                ? "Add a third node, and then convert it to a quorum queue (warren messages convert)."
-                : "Convert it to a quorum queue (warren messages convert).")
+            remedy: replicationAdvice(for: queue))
+    }
+
+    private func replicationAdvice(for queue: AuditedQueue) -> String {
+        guard let obstacle = conversionObstacle(of: queue) else {
+            return (hasTwoNodes ? "Add a third node, and then convert" : "Convert")
+                + " it to a quorum queue (warren messages convert)."
+        }
+        if queue.info.mqttClient != nil {
+            return "Set mqtt.durable_queue_type = quorum in rabbitmq.conf before the sessions are created anew."
+        }
+        // The sharding plugin gives its queues such names.
+        if queue.name.hasPrefix("sharding: ") {
+            return "Shards are always classic queues. Bind quorum queues of your own to the exchange instead."
+        }
+        return "It cannot be converted, because \(obstacle). Move its clients to a new quorum queue."
+    }
+
+    /// Why the queue or one of its bindings prevents a conversion to a quorum queue; nil if nothing does.
+    func conversionObstacle(of queue: AuditedQueue) -> String? {
+        queue.info.obstacleToConversion
+            ?? routing.bindingsToQueue[queue.id]?.lazy.compactMap {
+                $0.obstacleToConversion(exchangeType: routing.exchanges[$0.sourceID]?.type)
+            }.first
     }
 
     private func mirroredQueueFinding(for queue: AuditedQueue) -> Finding {

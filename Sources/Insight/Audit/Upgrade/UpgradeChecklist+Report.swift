@@ -54,7 +54,8 @@ extension UpgradeChecklist.Item {
         let vhostSuffix = id.vhost.isEmpty ? "" : " in vhost \(id.vhost)"
         // The item of a connection always has exactly one client.
         let title = kind == .connection ? clients[0].words : "\(kind.rawValue) \(id.name)\(vhostSuffix)"
-        return detail.isEmpty ? title : "\(title): \(detail)"
+        let stepSuffix = laterStep.map { " (before \($0))" } ?? ""
+        return (detail.isEmpty ? title : "\(title): \(detail)") + stepSuffix
     }
 
     /// The fix as a shell command; nil if it has none, takes several requests, or could destroy messages.
@@ -106,7 +107,7 @@ extension UpgradeChecklist.Item {
             "vhost": .string(id.vhost), "name": .string(id.name), "detail": .string(detail), "clients": .array(clients),
             "effect": .string(rule.explanation.effect), "remedy": .string(remedy),
             "source": .string(rule.explanation.source),
-            "command": text(command(at: address)), "side_effects": .array(sideEffects.map(JSONValue.string)),
+            "later_step": text(laterStep?.description), "command": text(command(at: address)), "side_effects": .array(sideEffects.map(JSONValue.string)),
         ]
     }
 }

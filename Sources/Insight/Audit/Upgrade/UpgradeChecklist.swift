@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// What must be done before the next supported step of an upgrade of RabbitMQ.
+/// What must be done before the next supported step of an upgrade of RabbitMQ, and what will block the later ones.
 ///
 /// A new release of RabbitMQ is a row of `Version.upgradeTable`. A new ``UpgradeRule`` has its words and its source,
 /// and ``UpgradeFinder`` finds its objects.
@@ -8,7 +8,7 @@ package struct UpgradeChecklist: Sendable {
     /// One object that a rule has found.
     package struct Item: Hashable, Sendable {
         package enum Kind: String, Sendable {
-            case flag, node, connection, exchange, queue, policy
+            case flag, feature, node, connection, exchange, queue, policy
             case operatorPolicy = "operator policy"
         }
 
@@ -22,6 +22,8 @@ package struct UpgradeChecklist: Sendable {
         package var clients: [ClientIdentity] = []
         /// The fix that Warren offers; nil if there is no safe one, or if something else must be done first.
         package var fix: Fix?
+        /// The later step that it concerns; nil if it concerns the next one.
+        package var laterStep: Version?
         /// Replaces the rule's remedy where that would be wrong for this object, or not safe yet.
         var ownRemedy: String?
 
@@ -49,7 +51,7 @@ package struct UpgradeChecklist: Sendable {
     /// The product with the versions that its nodes run, such as "RabbitMQ 3.13.7".
     package let product: String
     package let from: Version
-    /// The releases to upgrade through, ending with the goal. The checklist covers only the first of them. Empty if the
+    /// The releases to upgrade through, ending with the goal. Empty if the
     /// broker already runs the goal.
     package let steps: [Version]
     /// The items in the order in which to fix them.
@@ -87,11 +89,22 @@ package struct UpgradeChecklist: Sendable {
         // The first step may skip releases, and must meet their requirements too.
         let firstTarget = steps.first ?? from
         let demands = Version.upgradeTable.filter { from < $0.release && $0.release <= firstTarget }
+        let allDemands = Version.upgradeTable.filter { from < $0.release && $0.release <= goal }
         let finder = UpgradeFinder(
-            snapshot, rules: Set(demands.flatMap(\.rules)), flags: Set(demands.flatMap(\.flags)), goal: goal)
+            snapshot, rules: Set(allDemands.flatMap(\.rules)), flags: Set(demands.flatMap(\.flags)))
         // A broker that already runs the goal is checked only for feature flags that are still disabled.
         let rules: [UpgradeRule] = steps.isEmpty ? [.stableFlag] : UpgradeRule.allCases
-        items = rules.flatMap { finder.items(of: $0).sorted { $0.id < $1.id } }
+        items = rules.flatMap { [steps] rule in
+            // The table lists only the first of the two rules about policies with `ha-mode`.
+            let listedRule = rule == .mirroringKeys ? .mirroringPolicy : rule
+            let release = allDemands.first { $0.rules.contains(listedRule) }?.release ?? firstTarget
+            let laterStep = release > firstTarget ? steps.first { $0 >= release } : nil
+            return finder.items(of: rule).sorted { $0.id < $1.id }.map { item in
+                var item = item
+                item.laterStep = finder.concernsNextStep(item) ? nil : laterStep
+                return item
+            }
+        }
 
         guard let nextRelease = steps.first else { return }
         manualChecks =
@@ -121,7 +134,7 @@ package struct UpgradeChecklist: Sendable {
         guard steps.count > 1 else { return nil }
         return
             "This upgrade takes \(steps.count) steps: \(([from] + steps).map(\.description).joined(separator: " → ")). "
-            + "This checklist covers the first; check again after it."
+            + "Check again after each one."
     }
 
     /// The severity of the worst item; nil if there are no items.
@@ -129,14 +142,20 @@ package struct UpgradeChecklist: Sendable {
 
     /// Whether the upgrade will work, in a few words.
     package var verdict: String {
-        let blockerCount = items.count { $0.rule.impact.severity > .note }
-        let reviewCount = items.count - blockerCount
-        let reviewClause = reviewCount == 0 ? "" : ", \(reviewCount.grouped) to review"
+        let blockers = items.filter { $0.rule.impact.severity > .note }
+        let blockerCount = blockers.count { $0.laterStep == nil }
+        let reviewCount = items.count - blockers.count
+        let laterClauses = steps.compactMap { step -> String? in
+            let count = blockers.count { $0.laterStep == step }
+            return count == 0 ? nil : "; \(count.grouped) to fix before \(step)"
+        }
+        let reviewClause = (reviewCount == 0 ? "" : ", \(reviewCount.grouped) to review") + laterClauses.joined()
         // If the broker already runs the goal, all items are feature flags.
         if steps.isEmpty, blockerCount > 0 {
             return "\(blockerCount.counting("feature flag")) to enable before the next upgrade"
         }
         if blockerCount > 0 { return "not ready: \(blockerCount.grouped) to fix\(reviewClause)" }
-        return gaps.isEmpty ? "no blocker found\(reviewClause)" : "unknown: the check is incomplete\(reviewClause)"
+        let scope = laterClauses.isEmpty ? "" : " for \(steps[0])"
+        return gaps.isEmpty ? "no blocker found\(scope)\(reviewClause)" : "unknown: the check is incomplete\(reviewClause)"
     }
 }

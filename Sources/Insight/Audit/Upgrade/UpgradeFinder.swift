@@ -15,23 +15,20 @@ struct UpgradeFinder {
 
     private let snapshot: UpgradeSnapshot
     private let auditor: Auditor
-    /// The rules that come into force with the next step of the upgrade.
+    /// The rules that come into force with any step of the upgrade.
     private let rules: Set<UpgradeRule>
     private let requiredFlags: Set<String>
-    /// Whether any release up to the goal denies global QoS. Clients that use it are reported even if that release is
-    /// several upgrades away, because they can no longer be detected once the broker runs RabbitMQ 4.2.
-    private let deniesGlobalQoS: Bool
 
     private var brokerSnapshot: BrokerSnapshot { snapshot.brokerSnapshot }
 
-    init(_ snapshot: UpgradeSnapshot, rules: Set<UpgradeRule>, flags: Set<String>, goal: Version) {
+    private var deniesGlobalQoS: Bool { rules.contains(.globalQoS) }
+
+    /// `flags` are those that the next step requires.
+    init(_ snapshot: UpgradeSnapshot, rules: Set<UpgradeRule>, flags: Set<String>) {
         self.snapshot = snapshot
         auditor = Auditor(snapshot.brokerSnapshot)
         self.rules = rules
         requiredFlags = flags
-        deniesGlobalQoS = Version.upgradeTable.contains {
-            snapshot.release < $0.release && $0.release <= goal && $0.rules.contains(.globalQoS)
-        }
     }
 
     /// Instructions for manual checks of what the broker's current release does not report.
@@ -43,6 +40,16 @@ struct UpgradeFinder {
         return [
             "Search the broker's log for global_qos: \(brokerSnapshot.broker.productTitle) does not report which clients use global QoS."
         ]
+    }
+
+    /// Whether an item matters before its rule comes into force: a selector if Khepri is to be enabled now, and global QoS
+    /// if mirrored queues are to be converted.
+    func concernsNextStep(_ item: Item) -> Bool {
+        switch item.rule {
+        case .jmsSelector: flagItems.contains { $0.id.name == "khepri_db" }
+        case .globalQoS: rules.contains(.mirroredQueue) && !mirroredQueues.isEmpty
+        default: false
+        }
     }
 
     /// The objects that violate a rule, in no special order.
@@ -59,7 +66,9 @@ struct UpgradeFinder {
             guard rules.contains(.mirroringPolicy), rule == applicableRule else { return [] }
             return mirroringPolicyItems(as: rule)
         case .unfinishedConversion: return unfinishedConversions
-        // The remaining rules apply only if they come into force with this step of the upgrade.
+        case .deprecatedFeature: return deprecatedFeatureItems
+        case .jmsSelector: return selectorItems
+        // The remaining rules apply only if they come into force with the upgrade.
         case _ where !rules.contains(rule): return []
         case .experimentalKhepri:
             return snapshot.flags.filter { $0.name == "khepri_db" && $0.state == "enabled" }.map {
@@ -76,6 +85,24 @@ struct UpgradeFinder {
         case .mirroredQueue: return mirroredQueueItems
         case .deliveryLimit: return deliveryLimitItems
         case .ramNode: return nodes.filter { $0.type == "ram" }.map { item(rule, .node, $0.name) }
+        }
+    }
+
+    /// The deprecated features that the broker lists, except those whose uses another rule names.
+    private var deprecatedFeatureItems: [Item] {
+        let explained = UpgradeRule.allCases.filter { $0.deprecatedFeature != nil && !items(of: $0).isEmpty }
+        return snapshot.deprecatedFeatures.filter { !explained.map(\.deprecatedFeature).contains($0.name) }.map {
+            item(.deprecatedFeature, .feature, $0.name, $0.summary ?? "")
+        }
+    }
+
+    /// The JMS topic exchanges with durable selectors, if the upgrade or this checklist asks for Khepri.
+    private var selectorItems: [Item] {
+        guard rules.contains(.jmsSelector) || flagItems.contains(where: { $0.id.name == "khepri_db" }) else { return [] }
+        return auditor.routing.exchanges.values.compactMap { exchange in
+            let queues = auditor.durableSelectorBindings(of: exchange).map(\.destination).distinctNames
+            guard !queues.isEmpty else { return nil }
+            return Item(rule: .jmsSelector, kind: .exchange, id: exchange.info.id, detail: "for " + Figures.some(queues))
         }
     }
 
@@ -115,7 +142,7 @@ struct UpgradeFinder {
         let unfinishedIDs = Set(unfinishedConversions.map(\.id))
         return mirroredQueues.filter { !unfinishedIDs.contains($0.id) }.map { queue in
             var item = item(.mirroredQueue, queue.info)
-            if let obstacle = conversionObstacle(of: queue) {
+            if let obstacle = auditor.conversionObstacle(of: queue) {
                 item.detail = "it cannot be converted: \(obstacle)"
                 item.ownRemedy =
                     "If its messages must survive the loss of a node, move its clients to a new quorum queue."
@@ -173,14 +200,6 @@ struct UpgradeFinder {
             : auditor.queues.filter { $0.kind == .classic && $0.policy["ha-mode"] != nil && !$0.isTemporary }
     }
 
-    /// Why the queue or one of its bindings prevents a conversion to a quorum queue; nil if nothing does.
-    private func conversionObstacle(of queue: AuditedQueue) -> String? {
-        queue.info.obstacleToConversion
-            ?? auditor.routing.bindingsToQueue[queue.id]?.lazy.compactMap {
-                $0.obstacleToConversion(exchangeType: auditor.routing.exchanges[$0.sourceID]?.type)
-            }.first
-    }
-
     /// The items for unfinished conversions to quorum queues, which are recognised by their temporary queue. A
     /// conversion that is still running needs no fix.
     private var unfinishedConversions: [Item] {
@@ -233,7 +252,7 @@ struct UpgradeFinder {
     /// For each policy and operator policy, the number of its mirrored queues that can still be converted.
     private var convertibleQueueCountsByPolicy: [PolicyInfo: Int] {
         var unconvertedCounts: [PolicyInfo: Int] = [:]
-        for queue in mirroredQueues where conversionObstacle(of: queue) == nil {
+        for queue in mirroredQueues where auditor.conversionObstacle(of: queue) == nil {
             for isOperator in [false, true] {
                 guard let policy = auditor.policies.matching(queue.id, .classicQueue, isOperator: isOperator) else {
                     continue

@@ -3,6 +3,7 @@
 package enum UpgradeRule: String, CaseIterable, Sendable {
     case experimentalKhepri = "experimental-khepri"
     case oldPatch = "old-patch"
+    case jmsSelector = "jms-selector"
     case requiredFlag = "required-flag"
     case stableFlag = "stable-flag"
     case unfinishedConversion = "unfinished-conversion"
@@ -17,6 +18,7 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
     case mirroringKeys = "mirroring-keys"
     case deliveryLimit = "delivery-limit"
     case ramNode = "ram-node"
+    case deprecatedFeature = "deprecated-feature"
 
     /// What happens if the broker is upgraded without fixing what a rule has found.
     package enum Impact: String, Sendable {
@@ -41,8 +43,20 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
         case .experimentalKhepri, .oldPatch, .requiredFlag, .transientQueue, .mirroringPolicy: .node
         case .smallFrameMax, .globalQoS, .masterLocator, .queueVersion, .topicWildcards: .client
         case .mirroredQueue, .mirroringKeys, .deliveryLimit, .ramNode: .behaviour
-        case .stableFlag: .risk
-        case .unfinishedConversion: .loss
+        case .stableFlag, .deprecatedFeature: .risk
+        case .unfinishedConversion, .jmsSelector: .loss
+        }
+    }
+
+    /// The deprecated feature whose uses the rule finds, by the name that RabbitMQ gives it.
+    var deprecatedFeature: String? {
+        switch self {
+        case .transientQueue: "transient_nonexcl_queues"
+        case .mirroringPolicy, .mirroringKeys: "classic_queue_mirroring"
+        case .globalQoS: "global_qos"
+        case .masterLocator: "queue_master_locator"
+        case .ramNode: "ram_node_type"
+        default: nil
         }
     }
 
@@ -60,6 +74,17 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
             (
                 "RabbitMQ 3.12 can be reached only from 3.11.18 or later.", "Install the latest 3.11 release first.",
                 docs + "upgrade"
+            )
+        case .jmsSelector:
+            (
+                "With khepri_db, which RabbitMQ 4.3 requires, the selectors of a JMS topic exchange match nothing after a restart.",
+                "Before you enable khepri_db, plan to remove these bindings after each restart, so that subscribers create them again.",
+                docs + "jms-client"
+            )
+        case .deprecatedFeature:
+            (
+                "The broker finds this deprecated feature in use. A later release may deny it, and a node then does not start.",
+                "Stop using it, or check that the new release still permits it.", docs + "deprecated-features"
             )
         case .requiredFlag:
             (
@@ -98,8 +123,8 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
             )
         case .transientQueue:
             (
-                "RabbitMQ 4.3 denies transient queues that are not exclusive: a node does not join while one exists, and clients "
-                    + "cannot declare them. Debian's package is patched to permit them.",
+                "From 4.3 on, RabbitMQ denies transient queues that are not exclusive: a node does not join while one exists, and clients "
+                    + "cannot declare them. Debian's package of 4.3 is patched to permit them.",
                 "Declare the queue as durable or exclusive. Or set deprecated_features.permit.transient_nonexcl_queues = true on "
                     + "all nodes before the upgrade.", notes + "v4.3.0"
             )

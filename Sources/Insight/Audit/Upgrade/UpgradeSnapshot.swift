@@ -5,6 +5,8 @@ package struct UpgradeSnapshot: Sendable {
     var brokerSnapshot: BrokerSnapshot
     var connections: [ConnectionInfo] = []
     var flags: [FeatureFlag] = []
+    /// The deprecated features that the broker itself finds in use.
+    var deprecatedFeatures: [FeatureFlag] = []
     /// The release of the oldest node.
     package let release: Version
     /// The versions that the nodes run, the oldest first. There are several during an upgrade.
@@ -66,6 +68,11 @@ package struct UpgradeSnapshot: Sendable {
         snapshot.flags =
             try await snapshot.brokerSnapshot.readUnlessRefused("Feature flags") { () throws(EndpointError) in
                 try await broker.featureFlags()
+            } ?? []
+        guard snapshot.brokerSnapshot.broker.has(.listsDeprecatedFeatures) else { return snapshot }
+        snapshot.deprecatedFeatures =
+            try await snapshot.brokerSnapshot.readUnlessRefused("Deprecated features") { () throws(EndpointError) in
+                try await broker.usedDeprecatedFeatures()
             } ?? []
         return snapshot
     }

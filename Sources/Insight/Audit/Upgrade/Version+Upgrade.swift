@@ -63,9 +63,19 @@ extension Version {
                 "detailed_queues_endpoint", "khepri_db", "message_containers_deaths_v2", "quorum_queue_non_voters",
                 "rabbitmq_4.0.0",
                 "rabbitmq_4.1.0", "rabbitmq_4.2.0",
-            ], rules: [.transientQueue, .globalQoS, .masterLocator, .queueVersion, .topicWildcards, .ramNode],
+            ], rules: [.transientQueue, .globalQoS, .masterLocator, .queueVersion, .topicWildcards, .ramNode, .jmsSelector],
             manualChecks: [
                 "Check that AMQP 1.0 clients use the addresses /queues/NAME and /exchanges/NAME/KEY; the old ones are refused."
+            ]),
+        // A patched 4.3 may still have transient queues.
+        Demands(
+            release: Version(4, 4), oldestSource: Version(4, 2), rules: [.transientQueue],
+            manualChecks: [
+                "Check monitoring that relies on the rates of STOMP clients: the broker no longer counts them by queue.",
+                "Check that no publisher sets x-opt-delivery-time for another purpose: quorum queues now wait for that time.",
+                "Let AMQP 1.0 clients consume the messages that RabbitMQ 3 has stored for them: their sections are no longer restored.",
+                "Check that an OpenID Connect issuer uses HTTPS, and matches its discovery document.",
+                "From 4.4.1 on, more requests need the administrator tag, and other users must give a password in a shovel's URI.",
             ]),
     ]
 

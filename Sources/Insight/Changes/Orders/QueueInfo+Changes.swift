@@ -5,16 +5,6 @@ import WarrenMessagesModel
 
 /// What must be known of a queue before it is changed. A refusal is nil if nothing stands in the way.
 extension QueueInfo {
-    /// The number of messages that are neither ready nor unacked: a quorum queue's delayed messages and dead letters.
-    /// It is computed from the total, ready and unacked counts, because every queue listing has those.
-    package var heldBack: Int {
-        guard self.type == .quorum || self.type == nil, let total = self.messages, let ready = self.messagesReady,
-            let unacked = self.messagesUnacknowledged
-        else { return 0 }
-        let notReady = max(0, max(0, total) - max(0, ready))
-        return max(0, notReady - max(0, unacked))
-    }
-
     /// Takes the message counts from a list without statistics. Such a list is more recent, because RabbitMQ's
     /// statistics are up to 10 s old.
     mutating func updateCounts(from listed: QueueInfo) {

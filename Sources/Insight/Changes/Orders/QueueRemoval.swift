@@ -73,9 +73,11 @@ struct QueueRemoval: Sendable {
             isDeletion
             ? try await sentencesAboutUse(of: queues, at: source.endpoint)
             : try await DelayQueues.sentences(leadingTo: queues.map(\.id), at: source)
+        let broker = try await source.endpoint.capabilities().traits
         let plain =
             isDeletion
-            ? BlastRadius.deleting(queues, effects: effects, remarks: remarks) : .purging(queues, remarks: remarks)
+            ? BlastRadius.deleting(queues, effects: effects, remarks: remarks)
+            : .purging(queues, on: broker, remarks: remarks)
         return copies.isEmpty ? plain : try keepingCopies(of: queues, undoing: plain.undos, remarks: remarks)
     }
 
@@ -170,8 +172,10 @@ private struct MessageTotal {
 }
 
 extension BlastRadius {
-    /// What a purge destroys: the ready messages, and possibly delayed messages and dead letters.
-    package static func purging(_ queues: [QueueInfo], remarks: [String] = []) -> BlastRadius {
+    /// What a purge destroys: the ready messages, and on some brokers the delayed messages and dead letters.
+    package static func purging(_ queues: [QueueInfo], on broker: BrokerTraits = .unknown, remarks: [String] = [])
+        -> BlastRadius
+    {
         func loss(of queue: QueueInfo) -> Int? { queue.messagesReady.map { [$0, queue.heldBack].saturatedSum } }
         let ready = MessageTotal(queues, \.messagesReady)
         let unacked = MessageTotal(queues, \.messagesUnacknowledged)
@@ -183,8 +187,8 @@ extension BlastRadius {
                     ? "\(ready.text.capitalizedFirst) ready will be deleted (\(age))."
                     : "All ready messages will be deleted; the broker has not reported their number yet."
             ]
-            // RabbitMQ 4.3.6 purges dead letters, but 3.10.8 does not.
-            if heldBack > 0 { sentences.append("May also delete: \(heldBackText(heldBack))") }
+            let opening = broker.has(.purgesHeldMessages) ? "Also deleted" : "May also delete"
+            if heldBack > 0 { sentences.append("\(opening): \(heldBackText(heldBack, in: queues))") }
             if unacked.exact != 0 {
                 let subject = unacked.exact.map { "\($0.grouped) unacked" } ?? "Any unacked messages"
                 sentences.append("\(subject) stay with their consumers and may be requeued.")
@@ -217,7 +221,7 @@ extension BlastRadius {
             var sentences = [
                 "Deletes the \(isOne ? "queue" : "queues") with \(ready.text) ready and \(unacked.text) unacked (\(age))."
             ]
-            if heldBack > 0 { sentences.append("Also deleted: \(heldBackText(heldBack))") }
+            if heldBack > 0 { sentences.append("Also deleted: \(heldBackText(heldBack, in: queues))") }
             if consumers > 0 {
                 sentences.append(
                     consumers == 1 ? "1 consumer is cancelled." : "\(consumers.grouped) consumers are cancelled.")
@@ -239,7 +243,11 @@ extension BlastRadius {
         return radius
     }
 
-    private static func heldBackText(_ count: Int) -> String {
-        "\(count.counting("message")) delayed for a retry or kept as dead letters."
+    private static func heldBackText(_ count: Int, in queues: [QueueInfo]) -> String {
+        let holding = queues.filter { $0.heldBack > 0 }
+        let adjectives = Set(holding.map(\.delayAdjective))
+        guard holding.allSatisfy({ $0.messagesDeadLettered == 0 }), adjectives.count == 1, let word = adjectives.first
+        else { return "\(count.counting("message")) delayed or kept as dead letters." }
+        return "\(count.counting("\(word) message"))."
     }
 }

@@ -26,8 +26,8 @@ package struct DeliveryPause: Hashable, Sendable {
 }
 
 extension ClusterLog {
-    /// The pauses of a queue that began during a failure of a node or a link, oldest first. A backlog without
-    /// consumers has none, and neither has a consumer that has paused as long before.
+    /// The pauses of a queue that began during a failure of a node or a link, oldest first. A backlog that never had
+    /// a consumer has none, and neither has a consumer that has paused as long before.
     package func deliveryPauses(of queue: QueueID) -> [DeliveryPause] {
         guard let flow = flows[queue: queue] else { return [] }
         let failures = failureTimes
@@ -94,6 +94,8 @@ extension QueueFlow {
         }
         let runs = steps.split { index, sample in
             guard !sample.isMoving else { return !isFalseStart(index, sample) }
+            // If deliveries are not counted, only a backlog that grows shows a pause.
+            guard sample.isConclusive else { return sample.depth <= samples[index - 1]?.depth ?? sample.depth }
             // The depth is reported about a step later than the publishes.
             let fills = sample.published > 0 && samples[index + 1]?.depth ?? 0 > 0
             return sample.depth <= 0 && !fills
@@ -112,7 +114,7 @@ extension QueueFlow {
     /// Whether counters that stand still mean a pause. If they have never moved, they may have been lost with a node,
     /// but the consumers may also use a protocol that is not counted. Only a steadily growing depth tells these apart.
     private func expectsDeliveries(atDepths depths: [Int]) -> Bool {
-        if samples.values.contains(where: \.isMoving) { return true }
+        if samples.values.contains(where: { $0.isMoving || !$0.isConclusive }) { return true }
         let hasConsumers = consumers.values.contains { $0.hasStandby || !$0.activeNodes.isEmpty }
         return hasConsumers && depths == depths.sorted() && depths.first != depths.last
     }

@@ -11,16 +11,21 @@ package struct FlowLine: Hashable, Sendable {
         case waiting
         /// The queue had neither a backlog nor deliveries.
         case idle
+        /// Its consumers use a protocol whose deliveries cannot be counted.
+        case notMeasured
         /// A pause could have been missed.
         case unknown
     }
 
-    /// Messages per second for each cell; nil if it was not observed.
+    /// Messages per second for each cell; nil if it was not observed, or cannot be counted.
     package let published: [Double?]
     package let finished: [Double?]
     /// The cells in which messages waited without a delivery.
     package let pausedCells: [Int]
     package let delivery: Delivery
+
+    /// Whether a pause would have been seen.
+    package var isMeasured: Bool { delivery != .unknown && delivery != .notMeasured }
 
     package var pause: DeliveryPause? { if case .paused(let pause) = delivery { pause } else { nil } }
 
@@ -34,11 +39,14 @@ package struct FlowLine: Hashable, Sendable {
         let samplesByCell = middles.map { middle in
             (QueueFlow.index(at: middle - reach)...QueueFlow.index(at: middle + reach)).compactMap { samples[$0] }
         }
-        func means(_ figure: (QueueFlow.Sample) -> Double) -> [Double?] {
-            samplesByCell.map { $0.isEmpty ? nil : $0.map(figure).reduce(0, +) / Double($0.count) }
+        func means(_ figure: (QueueFlow.Sample) -> Double, isPartial: (QueueFlow.Sample) -> Bool?) -> [Double?] {
+            samplesByCell.map { samples in
+                let rates = samples.filter { figure($0) > 0 || isPartial($0) != true }.map(figure)
+                return rates.isEmpty ? nil : rates.reduce(0, +) / Double(rates.count)
+            }
         }
-        published = means(\.published)
-        finished = means(\.finished)
+        published = means(\.published, isPartial: \.missesPublishes)
+        finished = means(\.finished, isPartial: \.missesDeliveries)
         pausedCells = middles.indices.filter { cell in
             !samplesByCell[cell].isEmpty
                 && pauses.contains { $0.from - reach <= middles[cell] && middles[cell] < $0.until + reach }
@@ -56,10 +64,12 @@ package struct FlowLine: Hashable, Sendable {
         let end = min(times.upperBound, times.lowerBound + FlowWatch.retention, now - FlowWatch.reportingDelay)
         let stepCount = Int(((end - times.lowerBound) / QueueFlow.step).rounded(.up).clamped)
         let steps = (0..<max(0, stepCount)).map { samples[QueueFlow.index(at: times.lowerBound) + $0] }
-        let observed = steps.compactMap { $0 }
-        let longestGap = steps.split { $0 != nil }.map(\.count).max() ?? 0
+        let observed = steps.compactMap { $0 }.filter(\.isConclusive)
+        let longestGap = steps.split { $0?.isConclusive == true }.map(\.count).max() ?? 0
         let minSteps = QueueFlow.index(at: DeliveryPause.minLength)
-        guard observed.count > minSteps, longestGap < minSteps else { return .unknown }
+        guard observed.count > minSteps, longestGap < minSteps else {
+            return steps.contains { $0?.isConclusive == false } ? .notMeasured : .unknown
+        }
         let longestWait = observed.split { $0.isMoving || $0.depth <= 0 }.map(\.count).max() ?? 0
         if longestWait >= minSteps { return .waiting }
         // The first step began before the failure.

@@ -94,7 +94,12 @@ package struct FlowWatch: Sendable {
     }
 
     /// Adds a reading that was requested at `time`, unless its answer was too late to be dated.
-    package mutating func record(_ reading: FlowReading, askedAt time: Milliseconds, _ log: ClusterLog) {
+    ///
+    /// - Parameter complete: Adds to a queue's sample of one step what the broker does not count.
+    package mutating func record(
+        _ reading: FlowReading, askedAt time: Milliseconds, _ log: ClusterLog,
+        complete: (inout QueueFlow.Sample, QueueID, _ step: Int) -> Void = { _, _, _ in }
+    ) {
         guard log.now - time <= Self.reportingDelay else { return }
         askedAt = askedAt.filter { time - $0.value < Self.retention }
         if !reading.samples.isEmpty { askedAt[reading.id] = time }
@@ -102,8 +107,9 @@ package struct FlowWatch: Sendable {
         let completeSince = log.lastLossOfStatistics
         var flow = QueueFlow(id: reading.id)
         flow.consumers[QueueFlow.index(at: time)] = reading.consumers
-        for (age, sample) in reading.samples.enumerated() {
+        for (age, var sample) in reading.samples.enumerated() {
             let index = newestIndex - age
+            complete(&sample, reading.id, index)
             // A sample that lacks a node can show that messages moved, but not that they did not.
             if sample.isMoving || QueueFlow.start(of: index + 1) > completeSince { flow.samples[index] = sample }
         }

@@ -11,6 +11,8 @@ package struct QueueFlow: Hashable, Sendable, Codable {
         package var finished = 0.0
         /// The ready and unacknowledged messages at the end of the step.
         package var depth = 0
+        /// Set if the rate of publishes, or those of deliveries, miss clients whose traffic cannot be counted.
+        package var missesPublishes, missesDeliveries: Bool?
 
         package init(published: Double, delivered: Double, finished: Double, depth: Int) {
             self.published = published
@@ -22,12 +24,18 @@ package struct QueueFlow: Hashable, Sendable, Codable {
         /// Whether consumers got or finished a message.
         package var isMoving: Bool { delivered > 0 || finished > 0 }
 
+        /// Whether it shows for certain whether messages have moved.
+        package var isConclusive: Bool { isMoving || missesDeliveries != true }
+
         /// Each node counts its own clients, and takes its counts with it when it fails. So of two readings of the
         /// same step, the higher figures are the more complete ones.
         fileprivate func completed(by other: Sample) -> Sample {
-            Sample(
+            var sample = Sample(
                 published: max(published, other.published), delivered: max(delivered, other.delivered),
                 finished: max(finished, other.finished), depth: max(depth, other.depth))
+            sample.missesPublishes = missesPublishes ?? other.missesPublishes
+            sample.missesDeliveries = missesDeliveries ?? other.missesDeliveries
+            return sample
         }
     }
 

@@ -109,6 +109,7 @@ package struct WatchList: Hashable, Sendable {
                 affectedQueues.append(listed[index])
             }
         }
+        affectedQueues = Self.withOneSession(affectedQueues)
         let affectedIDs = Set(affectedQueues.map(\.id))
         // A queue may still be listed as down for a while after its node is back. That is not a new incident.
         let isEarlierIncident = down.isEmpty && affectedIDs.isSubset(of: lastAffected)
@@ -121,9 +122,21 @@ package struct WatchList: Hashable, Sendable {
         lastAffected = (affectedQueues.filter(isStopped) + affectedQueues.filter { !isStopped($0) }).map(\.id)
     }
 
+    /// The queues without all but the first of those of MQTT sessions. These are alike, and could take every place.
+    private static func withOneSession(_ queues: [QueueInfo]) -> [QueueInfo] {
+        let firstSession = queues.filter { $0.mqttClient != nil }.map(\.id).min()
+        return queues.filter { $0.mqttClient == nil || $0.id == firstSession }
+    }
+
     /// A queue on a surviving node can stall too, if its consumers were connected to the node that failed.
     private mutating func findStalled(_ listed: [QueueInfo], isNodeDown: Bool) {
-        func isDelivering(_ queue: QueueInfo) -> Bool { (queue.messageStats?.deliverGet?.rate ?? 0) > 0 }
+        func isDelivering(_ queue: QueueInfo) -> Bool {
+            // Without a counter, its consumers may use another protocol.
+            guard let deliveries = queue.messageStats?.deliverGet, deliveries.value > 0 else {
+                return queue.consumers ?? 0 > 0
+            }
+            return deliveries.rate ?? 0 > 0
+        }
         guard isNodeDown else {
             delivering = Set(listed.filter(isDelivering).map(\.id))
             stalled = []
@@ -153,7 +166,7 @@ package struct WatchList: Hashable, Sendable {
         let isCompleteList = page.isWhole && request.vhost == nil && request.nameFilter.isEmpty
         let listedIDs = Set(page.items.map(\.id))
         forgetQueues(notIn: listedIDs, isCompleteList: isCompleteList)
-        let candidates = page.items.filter { $0.exclusive != true }
+        let candidates = Self.withOneSession(page.items.filter { $0.exclusive != true })
         updateAutomaticChoice(among: candidates, listedIDs: listedIDs)
         chooseWitnesses(among: candidates, isCompleteList: isCompleteList)
     }

@@ -45,7 +45,7 @@ package struct BalanceSheet: Hashable, Sendable, Codable {
         package var reason: String {
             switch self {
             case .noStatistics: "the broker's message statistics are off"
-            case .otherConsumers: "the broker does not report deliveries over AMQP 1.0 and MQTT, or to a local shovel"
+            case .otherConsumers: "the broker does not report deliveries over other protocols, or to a local shovel"
             case .otherPublishers: "the broker does not count all their publishers"
             case .deadLetterRoute: "their dead letters are copied, or go where they cannot be counted"
             case .nodeChange: "a node has just left or joined, so their counters do not add up yet"

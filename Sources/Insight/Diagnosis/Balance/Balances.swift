@@ -96,7 +96,7 @@ struct Balances {
             )
         }
         func allFigures(of id: QueueID, _ sample: StatsSample) -> (entered: Int, left: Int, held: Int) {
-            (recounted.contains(id) ? 0 : sample.published, sample.settled, sample.total)
+            (recounted.contains(id) ? 0 : sample.published, sample.settled, sample.stored)
         }
         guard let balance = sum(allFigures)
         else {

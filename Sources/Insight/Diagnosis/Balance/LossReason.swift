@@ -65,7 +65,7 @@ extension QueueFacts {
 
     /// The limit that a sample of the last ten minutes has come close to.
     private var approachedLimit: QueueLimit? {
-        let peak = history.values(from: Balance.span).map { $0.ready + $0.keptBack }.max() ?? 0
+        let peak = history.values(from: Balance.span).map(\.length).max() ?? 0
         return rules.limitApproached(length: peak, bytesEach: record.bytesPerMessage)
     }
 
@@ -83,7 +83,7 @@ extension QueueFacts {
         guard let ttl else { return false }
         // The samples cannot show a backlog that lasts for less than the time between two of them.
         guard ttl > facts.lag else { return true }
-        let largestBacklog = ready.values(from: Balance.span).max() ?? 0
+        let largestBacklog = history.values(from: Balance.span).map { $0.ready + $0.scheduled }.max() ?? 0
         let publishedWithinTTL = published.rate(over: Balance.span) * ttl
         // Without counted publishes, only the time for which it has held messages shows their age.
         guard publishedWithinTTL > 0 else { return max(ready.longestEarlierTimeAboveZero, occupiedFor) >= ttl / 2 }

@@ -24,7 +24,7 @@ struct MessagesExpire: ProblemRule {
             let cause = Self(queue, perSecond: loss.perSecond, loss: loss)
             return loss.detection(cause, .critical, with: loss.fate.objects(in: loss.queue.vhost))
         }
-        return losing + facts.queues.compactMap(detectionWithoutLoss)
+        return losing + facts.queues.compactMap { detectionWithoutLoss($0) ?? ExpiryBeforeDueTime.detection($0) }
     }
 
     /// A warning if the messages of a work queue are dead-lettered when they expire, or those of a delay queue will be
@@ -74,5 +74,37 @@ struct MessagesExpire: ProblemRule {
         let onlyNeedsRoute = fate.isBroken && outPerSecond == 0
         let consumerRemedy = onlyNeedsRoute ? nil : Remedy("Add consumers, or give the messages more time.")
         return [consumerRemedy, fate.remedy].compactMap { $0 }
+    }
+}
+
+/// Scheduled messages are due only after the queue's TTL. That runs from the publish, so they expire unread when they
+/// fall due (RabbitMQ 4.4).
+private struct ExpiryBeforeDueTime: Cause {
+    let scheduled: Int
+    let ttl: Seconds
+    let fate: DeadLetterFate
+
+    static func detection(_ queue: QueueFacts) -> Detection? {
+        guard queue.latest.scheduled > 0, let ttl = queue.ttl, queue.longestDelay ?? 0 > ttl else { return nil }
+        return Detection(
+            key: Problem.Key(kind: .messagesExpire, subject: queue.object), severity: .warning, objects: [queue.object],
+            cause: Self(scheduled: queue.latest.scheduled, ttl: ttl, fate: queue.deadLetterFate), lasted: 0, chart: nil)
+    }
+
+    var summary: String {
+        "up to \(scheduled.counting("scheduled message")) will expire unread: the TTL of \(ttl.asAge) ends first"
+    }
+
+    var evidence: [String] {
+        ["A TTL runs from the publish, and not from the time for which a message is scheduled."]
+    }
+
+    var outlook: String? { "When they are due, they \(fate.isLost ? "are lost" : "expire"): \(fate.clause)." }
+
+    var remedies: [Remedy] {
+        [
+            Remedy("Make the TTL longer than the longest delay, or remove it."),
+            Remedy("The messages that are there keep their TTL, so publish them again, or catch them as dead letters."),
+        ]
     }
 }

@@ -57,6 +57,10 @@ struct StuckConsumer: ProblemRule {
     var summary: String {
         let silence = "no ack for \(holders[0].seconds.asAge) from"
         let backlog = ready > 0 ? "; \(ready.grouped) ready" : ""
+        guard holders[0].isProven else {
+            return "the prefetch of \(clients.map(\.name).distinctNames.listed) has been full for "
+                + "\(holders[0].seconds.asAge), and the queue has not shrunk" + backlog
+        }
         guard holders.count == 1 else {
             return
                 "\(silence) \(holders.count) of \(consumers.counting("consumer")), which hold \(held.counting("message"))"
@@ -69,6 +73,9 @@ struct StuckConsumer: ProblemRule {
     }
 
     var evidence: [String] {
+        guard holders[0].isProven else {
+            return ["The broker does not count acks over STOMP, so the consumer may also be just too slow."]
+        }
         let lines = holders.prefix(Self.maxListedHolders).map { holder in
             let prefetch = holder.consumer?.prefetch.map { " Its prefetch is \($0.grouped)." } ?? ""
             let name = holder.client.map { "The client \($0.name)" } ?? "A consumer"

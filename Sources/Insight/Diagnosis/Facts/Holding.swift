@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenManagementModel
 
 /// How long a queue's or a channel's consumers keep their messages.
@@ -80,24 +81,55 @@ extension QueueFacts {
         return seconds > 0 ? Stall(consumer: consumer, held: held, seconds: seconds) : nil
     }
 
-    /// The stalls of AMQP 1.0 links and MQTT clients, whose deliveries the broker's counters do not include.
-    var uncountedStalls: [(client: Client, held: Int, seconds: Seconds)] {
+    /// A stall of a client whose deliveries the broker's counters do not include.
+    struct UncountedStall {
+        let client: Client
+        let held: Int
+        let seconds: Seconds
+        /// False if a consumer that is only slower than the publishers would look the same.
+        var isProven = true
+    }
+
+    /// The stalls of AMQP 1.0 links, and of MQTT and STOMP clients.
+    var uncountedStalls: [UncountedStall] {
         guard latest.unacked > 0 else { return [] }
         let queueUnchangedFor = min(total.notFallenFor, history.map(\.unacked).unchangedFor)
         return linkStalls(queueUnchangedFor: queueUnchangedFor) + mqttStalls(queueUnchangedFor: queueUnchangedFor)
+            + stompStalls(queueUnchangedFor: queueUnchangedFor)
     }
 
-    /// For each AMQP 1.0 link that has unsettled deliveries, how long it has neither received nor settled one.
-    private func linkStalls(queueUnchangedFor: Seconds) -> [(client: Client, held: Int, seconds: Seconds)] {
-        (facts.consumingLinks[id] ?? []).compactMap { client, history in
-            guard let held = history.last?.unsettled, held > 0 else { return nil }
+    /// For each AMQP 1.0 link that has unsettled deliveries, how long it has neither received nor settled one. The broker
+    /// counts those for a whole session, so its links share them.
+    private func linkStalls(queueUnchangedFor: Seconds) -> [UncountedStall] {
+        let links = facts.consumingLinks[id] ?? []
+        return links.compactMap { client, history in
+            guard let link = history.last, link.unsettled > 0 else { return nil }
+            let siblings = links.filter { $0.client == client }.compactMap(\.history.last).filter {
+                $0.session == link.session
+            }
+            let position = siblings.count { $0.id.lexicographicallyPrecedes(link.id) }
+            let (share, rest) = min(link.unsettled, latest.unacked).quotientAndRemainder(dividingBy: siblings.count)
             let progress = history.map { [$0.deliveryCount, $0.unsettled] }
-            return (client, held, quietTime(of: progress, or: queueUnchangedFor))
+            return UncountedStall(
+                client: client, held: share + (position < rest ? 1 : 0),
+                seconds: quietTime(of: progress, or: queueUnchangedFor))
         }
     }
 
+    /// The STOMP consumers, if they hold all that their prefetch allows. RabbitMQ 4.4 has no other figure about them.
+    private func stompStalls(queueUnchangedFor: Seconds) -> [UncountedStall] {
+        let stalls = consumers.compactMap { consumer -> UncountedStall? in
+            guard !consumer.info.isCounted, let client = consumer.client, let prefetch = consumer.prefetch,
+                facts.observed.connections[client.connection]?.info.isSTOMP == true
+            else { return nil }
+            return UncountedStall(client: client, held: prefetch, seconds: queueUnchangedFor, isProven: false)
+        }
+        let areAllFull = stalls.count == consumers.count && latest.unacked >= stalls.map(\.held).saturatedSum
+        return areAllFull ? stalls : []
+    }
+
     /// For each MQTT consumer, how long the broker has sent it no message, judging by the bytes sent on its connection.
-    private func mqttStalls(queueUnchangedFor: Seconds) -> [(client: Client, held: Int, seconds: Seconds)] {
+    private func mqttStalls(queueUnchangedFor: Seconds) -> [UncountedStall] {
         consumers.compactMap { consumer in
             guard let client = consumer.client, let sentBytes = facts.observed.connections[client.connection]?.sent,
                 sentBytes.last != nil
@@ -105,7 +137,8 @@ extension QueueFacts {
             // Count in units of the smallest message, so that most two-byte ping responses do not look like progress.
             let progress = sentBytes.map { $0 / Self.minMQTTMessageSize }
             // The queue's count of unacknowledged messages stands in for the client's own.
-            return (client, latest.unacked, quietTime(of: progress, or: queueUnchangedFor))
+            return UncountedStall(
+                client: client, held: latest.unacked, seconds: quietTime(of: progress, or: queueUnchangedFor))
         }
     }
 

@@ -67,7 +67,7 @@ extension QueueFacts {
             facts.deadLetterSources[id] == nil,
             latest.published > 0
         else { return false }
-        let surplus = history.map { $0.settled + $0.total - $0.published }
+        let surplus = history.map { $0.settled + $0.stored - $0.published }
         // The figures are sampled at different moments, so only a surplus that lasts counts.
         let atStart = surplus.values(from: surplus.span, to: max(0, surplus.span - facts.comparableTime)).max() ?? 0
         let atEnd = surplus.values(from: facts.comparableTime).min() ?? 0
@@ -102,7 +102,7 @@ extension QueueFacts {
             falls += fall
             laterTotal = sample.total
             let settled = last.settled - sample.settled
-            let byBalance = last.published - sample.published + sample.total - last.total
+            let byBalance = last.published - sample.published + sample.stored - last.stored
             // A requeued message looks rejected until its next delivery, so this serves only if the balance cannot.
             let byDeliveries = hasCountedArrivals ? settled : settled + max(0, last.discarded - sample.discarded)
             guard sample.total > max(byBalance, byDeliveries, falls) + departedSince else { break }
@@ -128,7 +128,7 @@ extension QueueFacts {
 
     /// Whether a message may have been finished before an older one.
     fileprivate func mayOvertake(within seconds: Seconds) -> Bool {
-        hasPriorities || latest.unacked > 1 || latest.keptBack > 0 || (record.consumerCount ?? 0) > 1
+        hasPriorities || latest.unacked > 1 || latest.length > latest.ready || (record.consumerCount ?? 0) > 1
             || history.values(from: seconds + facts.lag).contains {
                 $0.unacked > 1 || $0.redelivered < latest.redelivered
             }

@@ -58,7 +58,10 @@ final class QueueFacts {
         let backlog = facts.observed.backlogs[id]
         var latest = record.latest ?? StatsSample(nil)
         // Prefer the counts that the screen shows, so that a problem's text agrees with the queue's row.
-        if let backlog { latest.setLevels(ready: backlog.ready, unacked: backlog.unacknowledged, total: backlog.total) }
+        if let backlog {
+            latest.setLevels(ready: backlog.ready, unacked: backlog.unacknowledged, total: backlog.total)
+            record.separateScheduled(in: &latest)
+        }
         self.backlog = backlog
         self.latest = latest
         rules = record.rules ?? QueueRules(type: nil, arguments: [:], policy: [:], on: facts.observed.traits)
@@ -79,6 +82,12 @@ final class QueueFacts {
     lazy var age = MessageAge(self)
 
     var ttl: Seconds? { rules.messageTTL.map(Seconds.init(milliseconds:)) }
+    /// For how long its last delayed message will still wait, at least; nil if the broker does not say.
+    var longestDelay: Seconds? {
+        guard let dueAt = record.info?.lastDelayedAt else { return nil }
+        return Seconds(milliseconds: dueAt) - (facts.wallClock + facts.now) - Seconds(Hazard.clockMargin)
+    }
+
     var isServing: Bool { record.info?.isServing != false }
 
     // MARK: Consumers
@@ -319,7 +328,7 @@ final class QueueFacts {
     /// The balance of the queue alone. It misses the messages that have left without an ack, even as dead letters.
     lazy var departures = balance(of: \.balanceFigures)
     /// The part of ``departures`` that was never delivered: refused, expired or dropped at a limit.
-    lazy var undelivered = balance { ($0.published, $0.firstDeliveries, $0.ready) }
+    lazy var undelivered = balance { ($0.published, $0.firstDeliveries, $0.ready + $0.scheduled) }
     /// The part of ``departures`` that was delivered, and not acknowledged.
     lazy var rejections = balance(of: \.deliveryFigures)
 
@@ -339,7 +348,7 @@ final class QueueFacts {
 
     /// The limit at which the queue is full.
     lazy var reachedLimit = rules.limitReached(
-        length: latest.ready + latest.keptBack, bytesEach: record.bytesPerMessage)
+        length: latest.length, bytesEach: record.bytesPerMessage)
 
     /// Whether each new message replaces the one before, because the queue is meant to hold only the latest value.
     var keepsLatestValue: Bool { rules.maxLength == 1 && !rules.refusesWhenFull }
@@ -348,7 +357,7 @@ final class QueueFacts {
     var forecast: Forecast? {
         let readyBytes = backlog?.readyBytes ?? record.info?.messageBytesReady
         guard reachedLimit == nil,
-            let room = Headroom(rules, ready: latest.ready, keptBack: latest.keptBack, readyBytes: readyBytes),
+            let room = Headroom(rules, ready: latest.ready, keptBack: latest.length - latest.ready, readyBytes: readyBytes),
             let seconds = room.seconds(growingBy: growth)
         else { return nil }
         return Forecast(

@@ -71,6 +71,8 @@ package enum Gap: Hashable, Sendable, Codable {
     case waitUnproven([QueueID])
     /// Messages wait in these queues, no history is available, and none was finished in the short time since the start.
     case progressUnseen([QueueID])
+    /// These queues have scheduled messages and a TTL or an expiry, and the broker does not say when they are due.
+    case dueTimesUnknown([QueueID])
     /// These patterns of wait limits match no queue.
     case unusedLimits([String])
     /// These objects look suspicious, and were not observed for long enough to tell whether they have a problem.
@@ -159,6 +161,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .waitUnknown(let ids), .waitUnproven(let ids), .jobMayHang(let ids):
             "the wait limit of \(ids.map(\.name).listed)"
         case .progressUnseen(let ids): "the progress of \(ids.map(\.name).listed)"
+        case .dueTimesUnknown(let ids): "whether the scheduled messages of \(ids.map(\.name).listed) expire"
         case .healthUnread: "whether the nodes accept new clients"
         case .unusedLimits(let patterns): "the wait limit for \(patterns.listed)"
         case .visitorsUnknown: "short-lived connections"
@@ -215,6 +218,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .jobMayHang: "the queue keeps returning to the same level above 0, so a job may be hanging"
         case .waitUnproven: "the queue has not been empty in that time, so an old message may be among the newer ones"
         case .progressUnseen: "messages wait, none has been finished yet, and the broker keeps no history"
+        case .dueTimesUnknown: "the broker does not report when they are due"
         case .healthUnread: "the health checks are not complete"
         case .unusedLimits: "no queue has such a name"
         case .visitorsUnknown: "the broker counts them, but does not show whose they are"
@@ -247,6 +251,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .waitUnproven(let ids): return ids.narrowed(to: vhost).map(Gap.waitUnproven)
         case .jobMayHang(let ids): return ids.narrowed(to: vhost).map(Gap.jobMayHang)
         case .progressUnseen(let ids): return ids.narrowed(to: vhost).map(Gap.progressUnseen)
+        case .dueTimesUnknown(let ids): return ids.narrowed(to: vhost).map(Gap.dueTimesUnknown)
         case .publishesUnaccounted: return self
         case .healthUnread: return self
         case .otherVhosts: return nil
@@ -407,6 +412,8 @@ package enum Gap: Hashable, Sendable, Codable {
             case .otherPublishers, .deadLetterRoute, .brief, .unread: gaps.append(.notCounted(queues, obstacle))
             }
         }
+        let undatedQueues = facts.queues.filter(\.mayExpireBeforeUnknownTime).map(\.id)
+        if !undatedQueues.isEmpty { gaps.append(.dueTimesUnknown(undatedQueues)) }
         let shovels = observed.shovels.filter(\.value.hidesItsTarget).keys.sorted()
         if !shovels.isEmpty { gaps.append(.shovelTargetsUnknown(shovels)) }
         if let gap = MissingExchange.gap(facts) { gaps.append(gap) }
@@ -442,6 +449,11 @@ extension Gap.Queues {
 }
 
 extension QueueFacts {
+    fileprivate var mayExpireBeforeUnknownTime: Bool {
+        guard latest.scheduled > 0, longestDelay == nil else { return false }
+        return rules.messageTTL != nil || (rules.expires != nil && !hasConsumers)
+    }
+
     /// Whether its messages may be stuck, but only a longer observation can show that.
     fileprivate var isObservedTooBriefly: Bool {
         guard role == .work, !facts.troubledObjects.contains(object) else { return false }

@@ -25,17 +25,12 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
 
     /// The names of the protocols that connected clients use and whose messages RabbitMQ does not count.
     static func protocols(_ facts: Facts) -> [String] {
-        guard facts.observed.traits.has(.countsOnlyAMQP091) else { return [] }
-        let protocolNames = facts.observed.connections.values.map(\.info).compactMap { connection -> String? in
-            if connection.isMQTT { return "MQTT" }
-            if connection.hasSessions { return "AMQP 1.0" }
-            return connection.protocol == "stream" ? "stream" : nil
-        }
-        return Set(protocolNames).sorted()
+        let observed = facts.observed
+        return Set(observed.connections.values.compactMap { $0.info.uncountedProtocol(on: observed.traits) }).sorted()
     }
 
     /// The uncounted traffic of each queue that has any: dead letters on every broker, and on RabbitMQ also the
-    /// messages of AMQP 1.0, MQTT and stream clients and of local shovels.
+    /// messages of AMQP 1.0, MQTT and stream clients, of local shovels and, since 4.4, of STOMP clients.
     static func all(_ facts: Facts) -> [QueueID: UncountedTraffic] {
         var traffic: [QueueID: UncountedTraffic] = [:]
         // No counter includes the dead letters that arrive in a queue. An empty queue is assumed to get none.
@@ -44,7 +39,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
             if hasMessages { traffic[id] = UncountedTraffic(incoming: .unknown) }
         }
         guard facts.observed.traits.has(.countsOnlyAMQP091) else { return traffic }
-        for (queues, rate) in linkInflows(facts) + mqttInflows(facts) + localShovelInflows(facts) {
+        for (queues, rate) in linkInflows(facts) + mqttInflows(facts) + stompInflows(facts) + localShovelInflows(facts) {
             for id in queues { traffic[id, default: UncountedTraffic()].incoming = traffic[id]?.incoming + rate }
         }
         let streamVhosts = vhosts(withClients: { $0.protocol == "stream" }, facts)
@@ -94,6 +89,16 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         }
     }
 
+    /// What STOMP clients may publish. Not even their vhost is known, so it may reach any queue that has no counted
+    /// publishes. In the others, the balance shows it as a surplus.
+    private static func stompInflows(_ facts: Facts) -> [Inflow] {
+        let observed = facts.observed
+        guard observed.traits.has(.omitsSTOMP), observed.connections.values.contains(where: \.info.isSTOMP) else {
+            return []
+        }
+        return [(Array(observed.queues.records.filter { $0.value.latest?.published == 0 }.keys), .unknown)]
+    }
+
     private static func localShovelInflows(_ facts: Facts) -> [Inflow] {
         let localShovels = facts.observed.shovels.values.map(\.forwarder).filter { $0.destinationProtocol == "local" }
         return localShovels.map { (facts.targets(of: $0) ?? [], .unknown) }
@@ -124,9 +129,9 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         return (route.queues.map { QueueID(vhost: vhost, name: $0.wrappedValue) }, route.isExact)
     }
 
-    /// A link's recent deliveries per second; unknown until it has been read twice.
+    /// A link's recent deliveries per second; unknown until it has been read twice, and once it is no longer read.
     private static func rate(of link: Timeline<Link>, _ facts: Facts) -> Rate {
-        guard link.span > 0 else { return .unknown }
+        guard link.span > 0, facts.now - link.end <= facts.lag else { return .unknown }
         // Clamp the rate at 0, because the delivery count wraps around at 2³².
         return .measured(max(0, link.map(\.deliveryCount).rate(over: facts.lag)))
     }

@@ -35,7 +35,7 @@ package struct Headroom: Sendable {
 
     /// Nil for a queue without a limit. New messages are assumed to have the average size of the ready ones.
     ///
-    /// - Parameter keptBack: The delayed retries and pending dead letters of a quorum queue, which count towards its
+    /// - Parameter keptBack: The delayed messages and pending dead letters of a quorum queue, which count towards its
     ///   maximum length.
     package init?(_ rules: QueueRules, ready: Int, keptBack: Int, readyBytes: Int?) {
         var rooms: [(limit: QueueLimit, messages: Double)] = []

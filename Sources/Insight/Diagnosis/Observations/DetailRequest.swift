@@ -229,7 +229,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let hasLostHistory = record.history.start > record.firstSeen + facts.patience
         guard existedAtStartup || hasLostHistory else { return nil }
         // Here the ranks only express urgency: a `.troubled` queue may be healthy, and a `.changed` one unchanged.
-        if latest.total > 0 { return latest.unacked > 0 ? .holding : .troubled }
+        if latest.stored > 0 { return latest.unacked > 0 ? .holding : .troubled }
         let hasSuspiciousCounters = latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0
         if hasSuspiciousCounters { return .changed }
         // Its counters add up, but its history is needed for the totals and to see that a publisher has stopped.
@@ -249,7 +249,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let sinceSettled = facts.now - (screening.settledAt ?? -.infinity)
         // The consumers were acknowledging messages until recently, and have stopped.
         let hasStopped = (facts.patience...facts.periods.trend).contains(sinceSettled)
-        guard latest.total > 0 || unaccountedDeliveries > 0 || isTroubled || hasStopped else { return nil }
+        guard latest.stored > 0 || unaccountedDeliveries > 0 || isTroubled || hasStopped else { return nil }
         // A queue that has been read before is read again only for a reason, and after a pause.
         if let askedAt = record.askedAt {
             let mayHaveChanged = screening.changedAt > askedAt || record.mayChangeUnseen

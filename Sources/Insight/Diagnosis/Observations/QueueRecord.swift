@@ -19,6 +19,8 @@ struct QueueRecord: Sendable {
     private(set) var type: QueueType?
     private(set) var isExclusive = false
     private(set) var isAutoDelete = false
+    /// Whether publishers can schedule messages in it. None of its settings shows whether they do.
+    private var takesScheduledMessages = false
     /// The queue with its statistics, and when it was read.
     private(set) var info: QueueInfo?
     private(set) var readAt: Seconds?
@@ -73,13 +75,27 @@ struct QueueRecord: Sendable {
         var sample = history.last ?? StatsSample(nil)
         sample.setLevels(ready: entry.ready, unacked: entry.unacknowledged, total: entry.total)
         if history.last == nil { sample.settled = entry.settled.asCount }
+        separateScheduled(in: &sample)
         return sample
+    }
+
+    /// Whether returned messages wait before they are delivered again (RabbitMQ 4.3).
+    var delaysRetries: Bool { info?.delayedRetry.map { $0 != "disabled" } ?? (rules?["delayed-retry-type"] != nil) }
+
+    /// Finds the scheduled messages among those that are neither ready nor unacknowledged. No figure counts them alone,
+    /// so they are those that cannot be dead letters or retries.
+    func separateScheduled(in sample: inout StatsSample) {
+        guard takesScheduledMessages else { return }
+        let maxDeadLetters = info?.messagesDeadLettered ?? (rules?.keepsDeadLetters == true ? sample.keptBack : 0)
+        let maxRetries = delaysRetries ? max(0, sample.firstDeliveries - sample.settled - sample.unacked) : 0
+        sample.scheduled = max(0, sample.keptBack - min(sample.keptBack, maxDeadLetters) - maxRetries)
+        sample.keptBack -= sample.scheduled
     }
 
     /// Whether this is a screened queue that no rule needs to look at: it is empty, all its deliveries are settled, and
     /// its state and settings need no attention. ``QueueTable`` keeps no record for such a queue.
     var isQuiet: Bool {
-        guard let entry = screening?.entry, (latest?.total ?? 0) == 0, entry.delivered.asCount <= entry.settled.asCount
+        guard let entry = screening?.entry, (latest?.stored ?? 0) == 0, entry.delivered.asCount <= entry.settled.asCount
         else { return false }
         return !isListedAsDown && type != .stream && uncountedAt == nil && rules?.deadLetterExchange == nil
     }
@@ -101,6 +117,7 @@ struct QueueRecord: Sendable {
         // A response without the effective policy must not replace rules that were derived with it.
         if queue.effectivePolicyDefinition != nil || rules == nil { rules = QueueRules(queue, on: broker) }
         type = queue.type == .quorum && !broker.has(.quorumQueues) ? .classic : queue.type
+        takesScheduledMessages = type == .quorum && broker.has(.scheduledMessages)
         isExclusive = queue.exclusive == true
         isAutoDelete = queue.autoDelete == true
     }
@@ -114,7 +131,8 @@ struct QueueRecord: Sendable {
         bytesPerMessage = queue.bytesPerReadyMessage ?? bytesPerMessage
         readAt = now
         owner = queue.owner?.name ?? owner
-        if let sample = StatsSample(queue) {
+        if var sample = StatsSample(queue) {
+            separateScheduled(in: &sample)
             history.record(sample, at: now)
             occupancy.append(sample.total > 0, at: now)
         }
@@ -144,7 +162,7 @@ struct QueueRecord: Sendable {
         // queues.
         if let listed = queue?.consumerDetails { record(listed, at: now) }
         if let past {
-            history.prepend(past, at: now)
+            history.prepend(past, at: now) { [self] in separateScheduled(in: &$0) }
             occupancy = history.map { $0.total > 0 }
         }
         // This is set even if no samples came, so that they are not requested again.
@@ -183,7 +201,9 @@ struct QueueRecord: Sendable {
     }
 
     /// Records the queue's consumers, and counts those that are new. At the first reading, none counts as new.
-    mutating func record(_ listed: [ConsumerInfo], at now: Seconds) {
+    mutating func record(_ all: [ConsumerInfo], at now: Seconds) {
+        // The queue's own count leaves out a consumer whose node is gone, and it would look like one of AMQP 1.0.
+        let listed = all.filter { !$0.isSuspectedDown }
         func identity(_ consumer: ConsumerInfo) -> [String?] { [consumer.channelDetails?.name, consumer.consumerTag] }
         var newcomerTotal = newConsumerCounts.last ?? 0
         if let previousConsumers = consumers {

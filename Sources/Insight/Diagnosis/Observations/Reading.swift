@@ -205,6 +205,8 @@ package struct Link: Hashable, Sendable, Codable {
     /// The deliveries that its session has not settled, on any link.
     let unsettled: Int
 
+    var session: Int? { id.first }
+
     /// The links of a connection's sessions. Each is identified by its session's number and its own handle.
     package static func all(in sessions: [SessionInfo]) -> [Link] {
         sessions.flatMap { session -> [Link] in

@@ -8,6 +8,8 @@ struct StatsSample: Hashable, Sendable {
     var unacked = 0
     /// Messages that a quorum queue keeps back: delayed retries, and dead letters on their way.
     var keptBack = 0
+    /// Messages that their publishers have scheduled for later. They were never delivered, and are not waiting yet.
+    var scheduled = 0
 
     var published = 0
     /// The publishes that were confirmed. For an exchange, the messages that it routed; one that reaches three queues
@@ -22,17 +24,22 @@ struct StatsSample: Hashable, Sendable {
     var dropped = 0
     var returned = 0
 
+    /// The messages that are waiting to be finished.
     var total: Int { ready + unacked + keptBack }
+    /// All messages in the queue.
+    var stored: Int { total + scheduled }
+    /// The messages that count towards a length limit.
+    var length: Int { stored - unacked }
     var firstDeliveries: Int { delivered - redelivered }
     var unroutable: Int { dropped + returned }
     /// What was published, what was finished and what is still there.
-    var balanceFigures: (entered: Int, left: Int, held: Int) { (published, settled, total) }
+    var balanceFigures: (entered: Int, left: Int, held: Int) { (published, settled, stored) }
     /// The same for the messages that were delivered.
     var deliveryFigures: (entered: Int, left: Int, held: Int) { (firstDeliveries, settled, unacked + keptBack) }
     /// Rises by one for each message that leaves a queue without an ack.
-    var missing: Int { published - settled - total }
+    var missing: Int { published - settled - stored }
     /// Rises by one for each message that leaves a queue without ever being delivered.
-    var unread: Int { published - firstDeliveries - ready }
+    var unread: Int { published - firstDeliveries - ready - scheduled }
     /// Rises by one for each delivered message that is neither acknowledged nor delivered again.
     var discarded: Int { firstDeliveries - settled - unacked - keptBack }
 
@@ -80,6 +87,7 @@ struct StatsSample: Hashable, Sendable {
         self.ready = ready.asCount
         self.unacked = unacked.asCount
         keptBack = max(0, total.asCount - self.ready - self.unacked)
+        scheduled = 0
     }
 
     /// Whether one of the main counters, which should only rise, is lower than in an earlier sample.

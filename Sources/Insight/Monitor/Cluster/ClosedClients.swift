@@ -18,8 +18,11 @@ package struct ClosedClients: Sendable {
 }
 
 extension QueueInfo {
-    /// Whether a client of another node could delete this queue with its messages, merely by disconnecting.
+    /// Whether a client of another node could make this queue lose messages, merely by disconnecting: those that it holds,
+    /// or those that keep arriving.
     package var mayLoseMessagesWithConsumer: Bool {
-        self.autoDelete == true && self.exclusive != true && self.messages != 0 && self.consumers != 0
+        guard self.autoDelete == true, self.exclusive != true, self.consumers != 0 else { return false }
+        let rates = [self.messageStats?.publish?.rate, self.messageStats?.deliverGet?.rate]
+        return self.messages != 0 || rates.contains { $0 ?? 0 > 0 }
     }
 }

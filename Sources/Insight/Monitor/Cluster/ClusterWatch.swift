@@ -55,6 +55,7 @@ struct ClusterWatch: Sendable {
     /// The endpoint that was last asked for the health checks.
     private var healthEndpoint = 0
     private var flowWatch = FlowWatch()
+    private var uncountedFlows = UncountedFlows()
     private var formerLeaders = FormerLeaders()
     /// When a node last reported the members of a queue.
     private var membersReadAt: Duration?
@@ -247,6 +248,7 @@ struct ClusterWatch: Sendable {
         state.clusterLog = ClusterLog()
         observer = ClusterObserver()
         flowWatch = FlowWatch()
+        uncountedFlows = UncountedFlows()
         applyWatchList()
     }
 
@@ -304,6 +306,7 @@ struct ClusterWatch: Sendable {
         _ answer: Answer, askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
     ) {
         observer.recordResponse()
+        if state.problems.hasLooked { uncountedFlows.record(state.problems.uncounted, at: Milliseconds(now)) }
         switch answer {
         case .overview(let overview): identify(overview.node, at: contact.endpoint)
         case .nodes(let listedNodes):
@@ -316,7 +319,8 @@ struct ClusterWatch: Sendable {
             timelineAskedAt = askedAt
             state.timeline.store(timeline, at: now)
             store(timeline, watching: requestedQueues, &state)
-        case .flow(let reading): flowWatch.record(reading, askedAt: Milliseconds(askedAt), observer.log)
+        case .flow(let reading):
+            flowWatch.record(reading, askedAt: Milliseconds(askedAt), observer.log, complete: uncountedFlows.complete)
         case .leadership(let leaderships, let queues):
             state.leadership.store(leaderships.following(state.leadership.value ?? []), at: now)
             state.leadershipRequestedFor = queues

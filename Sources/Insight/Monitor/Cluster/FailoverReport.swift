@@ -76,6 +76,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
                 case .moving: "moving"
                 case .waiting: "waiting"
                 case .idle: "idle"
+                case .notMeasured: "not_measured"
                 case .unknown: "unknown"
                 case nil: nil
                 }

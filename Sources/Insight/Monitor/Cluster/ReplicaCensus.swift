@@ -2,6 +2,7 @@ import WarrenBasics
 package import WarrenCluster
 internal import WarrenDiagnosis
 package import WarrenManagementModel
+import WarrenTopology
 
 /// The queues of a broker with the nodes that hold them, as the evidence for a ``StopCheck``.
 package struct ReplicaCensus: Sendable {
@@ -15,6 +16,10 @@ package struct ReplicaCensus: Sendable {
     let unverified: [QueueID]
     /// A clause that explains why some queues are missing from the census; nil if none are missing.
     package let omission: String?
+    /// The dead letters that go to the node's queues without replicas. The console does not read them.
+    var inflows: [DeadLetterInflow] = []
+    /// The auto-delete queues that only get a framework's optional events, as far as their bindings were read.
+    var eventQueues: Set<QueueID> = []
 
     /// A polled list of every queue in all vhosts, with the status of each quorum queue that has a member on `node`.
     package static func list(around node: String) -> PolledList<ReplicaCensus> {
@@ -29,7 +34,14 @@ package struct ReplicaCensus: Sendable {
     private static func read(_ endpoint: any Inspecting, around node: String) async throws(EndpointError) -> Self {
         let user = try await endpoint.capabilities().user
         let vhosts = try await endpoint.vhosts()
-        let queues = try await endpoint.everyQueue(vhost: nil, withStatistics: true)
+        var queues = try await endpoint.everyQueue(vhost: nil, withStatistics: true)
+        func isOnlyOnNode(_ queue: QueueInfo) -> Bool {
+            let copies = queue.members ?? [queue.node].compactMap { $0 } + (queue.mirrors ?? [])
+            return copies == [node]
+        }
+        if queues.contains(where: { isOnlyOnNode($0) && $0.messages != 0 && $0.messageBytesPersistent == nil }) {
+            try await addByteCounts(to: &queues, at: endpoint)
+        }
         let replicatedQueues = queues.filter {
             $0.type == .quorum && ($0.members?.count ?? 0) > 1 && $0.members?.contains(node) == true
         }
@@ -41,9 +53,45 @@ package struct ReplicaCensus: Sendable {
             }
             for result in results { statuses.append(try result.get()) }
         }
-        return Self(
+        var census = Self(
             queues: queues, statuses: statuses, unverified: statuses.filter(\.replicas.isEmpty).map(\.id),
             omission: omission(for: user, among: vhosts))
+        try await census.readRoutes(into: queues.filter(isOnlyOnNode), at: endpoint)
+        return census
+    }
+
+    /// RabbitMQ 4 lists how many bytes are persistent only if it is asked for them.
+    private static func addByteCounts(to queues: inout [QueueInfo], at endpoint: any Inspecting)
+        async throws(EndpointError)
+    {
+        let contents = Dictionary(try await endpoint.queueContents(vhost: nil).map { ($0.id, $0) }) { $1 }
+        for index in queues.indices {
+            guard let content = contents[queues[index].id] else { continue }
+            queues[index].messageBytes = content.messageBytes
+            queues[index].messageBytesPersistent = content.messageBytesPersistent
+        }
+    }
+
+    /// Fills in ``inflows`` and ``eventQueues``, and reads the routing only if there can be any.
+    private mutating func readRoutes(into targets: [QueueInfo], at endpoint: any Inspecting) async throws(EndpointError)
+    {
+        let broker = try await endpoint.capabilities()
+        let autoDeleteQueues = queues.filter(\.mayLoseMessagesWithConsumer)
+        let hasDeadLetters = queues.contains { QueueRules($0, on: broker.traits).deadLetterExchange != nil }
+        guard !autoDeleteQueues.isEmpty || (hasDeadLetters && !targets.isEmpty) else { return }
+        let routing = RoutingTable(
+            queues: queues.map(\.id), exchanges: try await endpoint.everyExchange(vhost: nil),
+            bindings: try await endpoint.bindings(.all(vhost: nil)), policies: PolicyIndex([], on: broker))
+        inflows = try await DeadLetterInflow.read(into: targets, among: queues, routing: routing, at: endpoint)
+        func getsOnlyEvents(_ id: QueueID) -> Bool {
+            routing.bindingsToQueue[id]?.allSatisfy { FrameworkProfile.Purpose.optionalEvents.matches($0.source) } == true
+        }
+        eventQueues = Set(autoDeleteQueues.map(\.id).filter(getsOnlyEvents))
+    }
+
+    /// Whether a queue's framework can do without the messages that pass through it.
+    func isOptional(_ id: QueueID) -> Bool {
+        eventQueues.contains(id) || FrameworkProfile.Purpose.optionalEvents.matches(id.name)
     }
 
     /// A clause that explains which queues the user may not read; nil if the user may read all of them.

@@ -9,7 +9,7 @@ package struct StopCheck: Hashable, Sendable {
     /// The possible answers other than yes to whether a node may be stopped, the most serious first. The raw values are
     /// printed by `warren check --safe-to-stop`.
     package enum Answer: String, CaseIterable, Sendable {
-        /// The cluster or a queue would lose its majority, or a queue would be deleted with its messages.
+        /// The cluster or a queue would lose its majority, or messages would be lost.
         case no
         /// Stopping the node may be safe soon. Another node is still starting or catching up, or has failed too
         /// recently to be relied on.
@@ -87,14 +87,23 @@ package struct StopCheck: Hashable, Sendable {
             Self.doubt(about: node, census, state),
             Self.missingHealthChecks(state),
         ]
-        let remainingQueues = queues.filter { !impact.transient.contains($0.id) }
+        let remainingQueues = queues.filter { queue in
+            let isDispensable = queue.messages == 0 && census.value?.isOptional(queue.id) == true
+            return !impact.transient.contains(queue.id) && !isDispensable
+        }
+        let stoppedQueues = remainingQueues.filter { impact.unavailable.contains($0.id) }
+        // A source that stops with the node sends nothing meanwhile.
+        let inflows = (census.value?.inflows ?? []).filter { !$0.sources.allSatisfy(impact.unavailable.contains) }
+        let countsBytes = state.capabilities?.has(.countsPersistentBytes) != false
         let risks =
-            Self.deletions(among: remainingQueues, clients) + Self.unverifiedReplicas(hostedQueues, census.value)
-            + Self.unavailability(impact)
+            Self.deletions(among: remainingQueues, clients) + Self.losses(in: countsBytes ? stoppedQueues : [], inflows)
+            + Self.unverifiedReplicas(hostedQueues, census.value) + Self.unavailability(impact)
         raise(clusterObjections, risks, accepting: acceptedRisks)
         unavailableQueues = impact.unavailable
         let remarks = Self.refusingPeers(of: node, state) == nil ? Self.refusals(beside: node, state) : []
-        notes = remarks + Self.alarms(beside: node, state) + (clients.value?.notes ?? [])
+        notes =
+            remarks + Self.alarms(beside: node, state) + Self.quietRoutes(inflows)
+            + Self.effectsElsewhere(of: node, on: queues, stopped: stoppedQueues) + (clients.value?.notes ?? [])
     }
 
     /// Checks whether a restarted node has caught up. There is no objection once the node is running and all its queue
@@ -306,7 +315,7 @@ package struct StopCheck: Hashable, Sendable {
 
     // MARK: The queues
 
-    /// The auto-delete queues that hold messages and would lose their last consumer, and those for which that is not
+    /// The auto-delete queues that hold or get messages and would lose their last consumer, and those for which that is not
     /// known.
     private static func deletions(among queues: [QueueInfo], _ clients: Sample<ClosedClients>) -> [QueueRisk] {
         let candidates = queues.filter(\.mayLoseMessagesWithConsumer).map(\.id)
@@ -316,14 +325,60 @@ package struct StopCheck: Hashable, Sendable {
             !deleted.contains($0) && prediction?.consumedElsewhere.contains($0) != true
         }
         let awaitsData = prediction == nil && clients.error?.isTemporary != false
+        let empty = Set(queues.filter { $0.messages == 0 }.map(\.id))
         return [
-            QueueRisk(kind: .deletedQueues, answer: .no, queues: deleted) {
+            QueueRisk(kind: .deletedQueues, answer: .no, queues: deleted.filter { !empty.contains($0) }) {
                 "\($0) would be deleted with messages (auto-delete, and no consumer on another node)"
+            },
+            QueueRisk(kind: .deletedQueues, answer: .no, queues: deleted.filter(empty.contains)) {
+                "\($0) would be deleted while messages arrive (auto-delete, and no consumer on another node)"
             },
             QueueRisk(kind: .deletedQueues, answer: .unknown, queues: undecided, awaitsData: awaitsData) {
                 "\($0) may be deleted with messages (auto-delete, and the consumers' nodes are not known)"
             },
         ]
+    }
+
+    /// The messages that are lost although their queue comes back: the transient ones that it holds, and the dead letters
+    /// that are sent to it meanwhile.
+    private static func losses(in stoppedQueues: [QueueInfo], _ inflows: [DeadLetterInflow]) -> [QueueRisk] {
+        let holdingTransient = stoppedQueues.filter { queue in
+            guard queue.type == .classic, let persistentBytes = queue.messageBytesPersistent else { return false }
+            return queue.messageBytes ?? 0 > persistentBytes
+        }
+        func targets(flowing: Bool?) -> [QueueID] { inflows.filter { $0.isFlowing == flowing }.map(\.target) }
+        return [
+            QueueRisk(kind: .lostMessages, answer: .no, queues: holdingTransient.map(\.id)) {
+                "the transient messages in \($0) would be lost"
+            },
+            QueueRisk(kind: .lostMessages, answer: .no, queues: targets(flowing: true)) {
+                "dead letters keep arriving in \($0), and would be lost until it is back"
+            },
+            QueueRisk(kind: .lostMessages, answer: .unknown, queues: targets(flowing: nil)) {
+                "dead letters for \($0) would be lost until it is back, and the broker does not show whether any arrive"
+            },
+        ]
+    }
+
+    private static func quietRoutes(_ inflows: [DeadLetterInflow]) -> [String] {
+        let targets = inflows.filter { $0.isFlowing == false }.map(\.target)
+        return targets.isEmpty ? [] : ["no dead letters are arriving in \(targets.names); any that come would be lost"]
+    }
+
+    /// What happens to the clients of other protocols that are connected to the other nodes.
+    private static func effectsElsewhere(of node: String, on queues: [QueueInfo], stopped: [QueueInfo]) -> [String] {
+        let streams = queues.filter { $0.type == .stream && $0.leader == node }.map(\.id)
+        let sessions = stopped.filter { $0.mqttClient != nil }
+        var notes: [String] = []
+        if !streams.isEmpty {
+            notes.append("readers of \(streams.names) lose their subscriptions on all nodes, and must subscribe again")
+        }
+        if !sessions.isEmpty {
+            notes.append(
+                "MQTT 3.1.1 publishers on all nodes get no PUBACK for messages to the \(sessions.count.counting("session")) "
+                    + "on this node; paho stops for good after 20")
+        }
+        return notes
     }
 
     /// The queues whose replicas are not known to have caught up. This includes all replicated streams, because

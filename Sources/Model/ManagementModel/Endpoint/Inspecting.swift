@@ -155,9 +155,10 @@ extension Inspecting {
         guard let ready = queue.messagesReady, let unacked = queue.messagesUnacknowledged else {
             throw .notBegun("the deletion", reason: "the broker does not report whether the queue is empty")
         }
-        throw .notBegun(
-            "the deletion",
-            reason: "the queue is not empty: \(ready.grouped) ready and \(unacked.grouped) unacknowledged")
+        let held = (queue.messages ?? 0) &- ready &- unacked
+        let counts = "\(ready.grouped) ready and \(unacked.grouped) unacknowledged"
+        let rest = held > 0 ? ", and \(held.grouped) scheduled or kept as dead letters" : ""
+        throw .notBegun("the deletion", reason: "the queue is not empty: " + counts + rest)
     }
 
     /// Reads all pages of connections. If `vhost` is nil, they cover all vhosts that the user may see.

@@ -50,6 +50,18 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
         return name.hasPrefix("MQTT") || name.hasPrefix("Web MQTT")
     }
 
+    /// Whether its client speaks STOMP, also over WebSocket.
+    package var isSTOMP: Bool { `protocol`?.contains("STOMP") == true }
+
+    /// The name of its protocol if the broker's counters leave out its messages; otherwise nil.
+    package func uncountedProtocol(on broker: BrokerTraits) -> String? {
+        guard broker.has(.countsOnlyAMQP091) else { return nil }
+        if isMQTT { return "MQTT" }
+        if hasSessions { return "AMQP 1.0" }
+        if isSTOMP { return broker.has(.omitsSTOMP) ? "STOMP" : nil }
+        return `protocol` == "stream" ? "stream" : nil
+    }
+
     /// A connection of which only the name is known.
     package init(name: String) {
         self.name = name

@@ -53,6 +53,9 @@ extension ConsumerInfo {
     /// Whether it is known only from the metrics, and has had no delivery that would show its channel.
     package var hasHadNoDelivery: Bool { channelDetails?.isUntraceable == true && channelDetails?.name == nil }
 
+    /// Whether its node is gone. RabbitMQ 4.4 lists such a consumer for over a minute, without its channel.
+    package var isSuspectedDown: Bool { activityStatus == "suspected_down" }
+
     /// Whether the broker lists it as the single active consumer of its queue.
     package var isSingleActive: Bool { activityStatus == "single_active" }
 

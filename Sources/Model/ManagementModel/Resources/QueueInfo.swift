@@ -107,10 +107,11 @@
     /// Which requeued messages a quorum queue delays before it redelivers them. RabbitMQ 4.3 reports this as text, such
     /// as "disabled" or "all (min: 1000ms, max: 30000ms)".
     package var delayedRetry: String?
-    /// Messages that wait for a delayed retry. They count in `messages`, but are neither ready nor unacknowledged.
+    /// Messages that wait for a delayed retry, or for the time that their publisher has set (RabbitMQ 4.4). They count in
+    /// `messages`, but are neither ready nor unacknowledged.
     package var messagesDelayed: Int?
-    /// When the first delayed message becomes ready, milliseconds since 1970.
-    package var nextDelayedAt: Int?
+    /// When the first and the last delayed message become ready, milliseconds since 1970.
+    package var nextDelayedAt, lastDelayedAt: Int?
     /// How many of the ready messages were delivered before and then requeued. They are delivered first.
     package var messagesReturned: Int?
     /// Dead letters that a quorum queue keeps until their target queues confirm them (`at-least-once`). They count in
@@ -159,6 +160,7 @@
         case delayedRetry = "delayed_retry"
         case messagesDelayed = "messages_delayed"
         case nextDelayedAt = "next_delayed_at"
+        case lastDelayedAt = "last_delayed_at"
         case messagesReturned = "messages_ready_returned"
         case messagesDeadLettered = "messages_dlx"
         case messagesByPriority = "messages_by_priority"
@@ -211,6 +213,7 @@
         delayedRetry = container.text(.delayedRetry)
         messagesDelayed = container.count(.messagesDelayed)
         nextDelayedAt = container.count(.nextDelayedAt)
+        lastDelayedAt = container.count(.lastDelayedAt)
         messagesReturned = container.count(.messagesReturned)
         messagesDeadLettered = container.count(.messagesDeadLettered)
         messagesByPriority = container.lenient(.messagesByPriority)
@@ -226,6 +229,19 @@
 }
 
 extension QueueInfo {
+    /// The number of messages that are neither ready nor unacked: a quorum queue's delayed messages and dead letters.
+    /// It is computed from the total, ready and unacked counts, because every queue listing has those.
+    package var heldBack: Int {
+        guard self.type == .quorum || self.type == nil, let total = self.messages, let ready = self.messagesReady,
+            let unacked = self.messagesUnacknowledged
+        else { return 0 }
+        let notReady = max(0, max(0, total) - max(0, ready))
+        return max(0, notReady - max(0, unacked))
+    }
+
+    /// The word for its delayed messages: "scheduled" if the queue delays no retries, so that a client has set their time.
+    package var delayAdjective: String { self.delayedRetry == "disabled" ? "scheduled" : "delayed" }
+
     /// Whether its state lets it serve clients. A queue without a state counts as serving.
     package var isServing: Bool {
         guard let state = self.state else { return true }

@@ -76,6 +76,14 @@ extension BrokerTrait {
     /// - Source: RabbitMQ, "Quorum Queues"
     package static let delayedRetry = BrokerTrait(rabbitMQ: .since(4, 3))
 
+    /// A publisher can schedule a message in any quorum queue, with the header `x-opt-delivery-time`.
+    /// - Source: the recorded answers of a development build of RabbitMQ 4.4
+    package static let scheduledMessages = BrokerTrait(rabbitMQ: .since(4, 4))
+
+    /// A purge also deletes the delayed messages and the dead letters that a quorum queue keeps.
+    /// - Source: findings/purge-deletes-kept-dead-letters.sh, and measured on RabbitMQ 4.3.6
+    package static let purgesHeldMessages = BrokerTrait(rabbitMQ: .since(4, 3))
+
     /// Delayed messages count towards a length limit, and the queue drops ready ones in their place.
     /// - Source: findings/delayed-messages-push-out-ready-ones.sh
     package static let limitCountsDelayed = BrokerTrait(rabbitMQ: .since(4, 3))
@@ -208,6 +216,10 @@ extension BrokerTrait {
     /// - Source: docs/console/changes.md
     package static let restartableForwarders = BrokerTrait(rabbitMQ: .all)
 
+    /// Only an administrator may start a shovel whose URI has no password. That holds from 4.4.1 on.
+    /// - Source: RabbitMQ 4.4.1's release notes
+    package static let shovelsNeedPasswords = BrokerTrait(rabbitMQ: .since(4, 4))
+
     /// Listing shovels and links requires the `monitoring` tag. LavinMQ requires `policymaker` for shovels, and no tag
     /// for links.
     /// - Source: LavinMQ 2.9.1's recorded answers
@@ -234,6 +246,10 @@ extension BrokerTrait {
     /// Even a single node does, so a transient exchange survives its restart.
     /// - Source: findings/transient-exchange-survives-restart.sh
     package static let raftMetadataOnSingleNode = BrokerTrait(rabbitMQ: .since(4, 3))
+
+    /// It may keep its definitions in Khepri, where a restart loses the selectors of JMS topic exchanges.
+    /// - Source: findings/jms-selector-lost-on-restart.sh
+    package static let mayLoseSelectors = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// A node in a minority serves no clients.
     /// - Source: docs/broker/clusters.md
@@ -309,6 +325,10 @@ extension BrokerTrait {
     /// - Source: measured on RabbitMQ 4.3.6
     package static let countsOnlyAMQP091 = BrokerTrait(rabbitMQ: .all)
 
+    /// Its counters omit STOMP clients too, and their connections are listed without a vhost.
+    /// - Source: the recorded answers of a development build of RabbitMQ 4.4
+    package static let omitsSTOMP = BrokerTrait(rabbitMQ: .since(4, 4))
+
     /// A dead letter does not count as a publish to the queue that it reaches.
     /// - Source: measured on RabbitMQ 3.13.7 and 4.3.6
     package static let omitsArrivingDeadLetters = BrokerTrait(rabbitMQ: .all)
@@ -359,6 +379,10 @@ extension BrokerTrait {
     /// A monitoring user sees every vhost, but its queues only with a permission there.
     /// - Source: docs/console/broker-differences.md
     package static let listsClosedVhosts = BrokerTrait(rabbitMQ: .all, warren: .all)
+
+    /// It lists the deprecated features that are in use.
+    /// - Source: RabbitMQ, "Deprecated Features"
+    package static let listsDeprecatedFeatures = BrokerTrait(rabbitMQ: .since(3, 13))
 
     /// It lists queues with `disable_stats` and `enable_queue_totals`.
     /// - Source: docs/console/broker-differences.md

@@ -86,6 +86,8 @@ extension FixtureEndpoint: FeatureInspecting {
         Fixture.decoded(#"[{"name": "harmless", "state": "disabled", "stability": "stable"}]"#)
     }
 
+    func usedDeprecatedFeatures() -> [FeatureFlag] { [] }
+
     func enableFeatureFlag(_ name: String) { Issue.record("a flag was enabled without a confirmation") }
 }
 

@@ -53,6 +53,7 @@ extension FailoverView {
         case .moving: ("no pause", .good)
         case .waiting: ("waited", .text)
         case .idle: ("idle", .dim)
+        case .notMeasured: ("not measured", .dim)
         case .unknown, nil: ("unknown", .warning)
         }
     }

@@ -73,7 +73,7 @@ extension FailoverView {
             return timeline.incident != nil && flow.delivery == .moving && !queue.isAffected
         }
         let isMeasured = otherQueues.allSatisfy {
-            $0.outage != .notMeasured || ($0.flow?.delivery ?? .unknown) != .unknown
+            $0.outage != .notMeasured || $0.flow?.isMeasured == true
         }
         let emptyTextAfterIncident = isMeasured ? "none" : "not measured"
         // Without an incident there is no outage to report on.

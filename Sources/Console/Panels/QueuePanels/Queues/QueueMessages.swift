@@ -19,7 +19,7 @@ struct QueueMessages {
             if let retry = queue.delayedRetry { add("delayed retry", Self.delayedRetryText(retry)) }
         }
         if let delayedCount = queue.messagesDelayed, delayedCount > 0 {
-            add("delayed", count: delayedCount, Self.nextRetryText(queue))
+            add(queue.delayAdjective, count: delayedCount, Self.dueText(queue))
         }
         if let deadLetterCount = queue.messagesDeadLettered, deadLetterCount > 0 {
             let note = "not yet confirmed via \(queue.deadLetterTarget)"
@@ -74,8 +74,8 @@ struct QueueMessages {
     }
 
     /// Says when the next delayed message is due; empty if the broker does not report that.
-    private static func nextRetryText(_ queue: QueueInfo) -> String {
-        queue.nextDelayedAt.flatMap { dateText($0 / 1_000) }.map { "next retry \($0)" } ?? ""
+    private static func dueText(_ queue: QueueInfo) -> String {
+        queue.nextDelayedAt.flatMap { dateText($0 / 1_000) }.map { "next due \($0)" } ?? ""
     }
 
     /// Formats seconds since 1970; nil after the year 9999, as when a publisher gives milliseconds.
@@ -92,7 +92,8 @@ extension QueueInfo {
     /// The counts of delayed messages and dead letters for the line above the charts. Counts of 0 are omitted.
     var heldBackFigures: [(String, String)] {
         let counts = [
-            (label: "delayed", count: self.messagesDelayed), (label: "dead letters", count: self.messagesDeadLettered),
+            (label: delayAdjective, count: self.messagesDelayed),
+            (label: "dead letters", count: self.messagesDeadLettered),
         ]
         return counts.filter { ($0.count ?? 0) > 0 }.map { ($0.label, Figures.count($0.count)) }
     }

@@ -24,14 +24,12 @@ struct QueueExpires: ProblemRule {
             // Each declaration and each `basic.get` restarts the expiry timer. If the queue has already outlived its
             // `expires`, a client must be renewing it.
             let lifetime = Seconds(milliseconds: expires)
-            let unconsumedFor = min(queue.withoutConsumersFor, queue.occupiedFor)
+            let unconsumedFor = min(queue.withoutConsumersFor, queue.history.duration { $0.stored > 0 })
             let samplingDelay = facts.lag
             guard unconsumedFor <= lifetime + samplingDelay else { return nil }
-            if let (messages, delay) = delayedMessages(of: queue), messages > 0, delay > expires {
-                return Self(
-                    messages: messages, lifetime: lifetime, unusedFor: unconsumedFor,
-                    delay: Seconds(milliseconds: delay)
-                ).detection(.warning, queue.object, lasted: 0)
+            if let (messages, delay) = delayedMessages(of: queue), messages > 0, delay > lifetime {
+                return Self(messages: messages, lifetime: lifetime, unusedFor: unconsumedFor, delay: delay)
+                    .detection(.warning, queue.object, lasted: 0)
             }
             let unusedFor = min(unconsumedFor, queue.history.map { $0.delivered + $0.emptyPolls }.unchangedFor)
             guard losesWaitingMessages(queue, after: lifetime, unusedFor: unusedFor) else { return nil }
@@ -65,15 +63,13 @@ struct QueueExpires: ProblemRule {
         return bindings?.allSatisfy { Purpose.optionalEvents.matches($0.source) } == true
     }
 
-    /// How many delayed messages the queue holds, and their delay in milliseconds. The delay is the TTL of a delay
-    /// queue, or else the minimum retry delay. Nil if that setting is missing.
-    private static func delayedMessages(of queue: QueueFacts) -> (count: Int, delay: Int)? {
-        if queue.role == .delay {
-            guard let ttl = queue.rules.messageTTL else { return nil }
-            return (count: queue.latest.ready, delay: ttl)
-        }
+    /// How many delayed messages the queue holds, and their delay: the TTL of a delay queue, the time until the last
+    /// scheduled message is due, or the minimum retry delay. Nil if that is not known.
+    private static func delayedMessages(of queue: QueueFacts) -> (count: Int, delay: Seconds)? {
+        if queue.role == .delay { return queue.ttl.map { (queue.latest.ready, $0) } }
+        if queue.latest.scheduled > 0 { return queue.longestDelay.map { (queue.latest.scheduled, $0) } }
         guard let retryDelay = queue.rules["delayed-retry-min"]?.integerValue else { return nil }
-        return (count: queue.record.info?.messagesDelayed ?? 0, delay: retryDelay)
+        return (count: queue.record.info?.messagesDelayed ?? 0, delay: Seconds(milliseconds: retryDelay))
     }
 
     var summary: String {

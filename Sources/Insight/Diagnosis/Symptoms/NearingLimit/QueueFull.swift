@@ -25,6 +25,8 @@ struct QueueFull: ProblemRule {
     let isFull: Bool
     /// Whether it only stores dead letters, so that it is not meant to have consumers.
     let storesDeadLetters: Bool
+    /// The scheduled messages that take up its room.
+    let scheduled: Int
     private(set) var publishers = RefusedPublishers()
 
     /// Finds the queues that lose messages at their limit, and those that are overflowing or have stayed full. Buffers
@@ -41,8 +43,9 @@ struct QueueFull: ProblemRule {
     private static func detectionWithoutLoss(_ queue: QueueFacts) -> Detection? {
         guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
         let overflowRate = queue.ongoingUnread?.perSecond
-        let fullFor = queue.ready.duration { Double($0) >= stillFullShare * Double(queue.latest.ready) }
-        let hasStayedFull = queue.latest.ready > 0 && fullFor >= queue.facts.periods.recent
+        let undelivered = queue.latest.ready + queue.latest.scheduled
+        let fullFor = queue.history.duration { Double($0.ready + $0.scheduled) >= stillFullShare * Double(undelivered) }
+        let hasStayedFull = undelivered > 0 && fullFor >= queue.facts.periods.recent
         guard overflowRate != nil || hasStayedFull else { return nil }
 
         let cause = Self(queue, limit: limit, perSecond: overflowRate, loss: nil)
@@ -59,8 +62,10 @@ struct QueueFull: ProblemRule {
         fate = loss?.fate ?? queue.deadLetterFate
         head = queue.head
         isFull = queue.reachedLimit != nil
+        scheduled = queue.latest.scheduled
         storesDeadLetters = queue.role == .deadLetters && !queue.hasConsumers
-        outPerSecond = queue.isCounted && !storesDeadLetters ? queue.delivered.rate(over: queue.facts.patience) : nil
+        let awaitsConsumers = !storesDeadLetters && scheduled == 0
+        outPerSecond = queue.isCounted && awaitsConsumers ? queue.delivered.rate(over: queue.facts.patience) : nil
         if refuses, perSecond != nil, queue.role != .deadLetters {
             publishers = RefusedPublishers(in: queue.id.vhost, queue.facts)
         }
@@ -82,7 +87,7 @@ struct QueueFull: ProblemRule {
         // intended.
         let onlyForwards = limit == .messages(0) && !fate.isLost
         if keepsLatest || onlyForwards { return .info }
-        guard perSecond != nil else { return Self.mayOverflowUncounted(queue) ? .warning : .info }
+        guard perSecond != nil else { return scheduled > 0 || Self.mayOverflowUncounted(queue) ? .warning : .info }
         guard refuses else { return fate.isLost ? .critical : .warning }
         // Only a publisher with confirms learns of the refusal.
         let publishers = queue.facts.channels(in: queue.id.vhost).filter { ($0.history.last?.published ?? 0) > 0 }
@@ -92,13 +97,13 @@ struct QueueFull: ProblemRule {
         return (refusesDeadLetters || goesUnnoticed) ? .critical : .warning
     }
 
-    /// Whether a full queue may be overflowing although no counter shows it. The broker's counters omit MQTT and AMQP
-    /// 1.0 clients.
+    /// Whether a full queue may be overflowing although no counter shows it, because of clients of other protocols.
     private static func mayOverflowUncounted(_ queue: QueueFacts) -> Bool {
-        let hasUncountedClients = queue.facts.observed.connections.values.contains { connection in
-            guard connection.info.vhost.exact == queue.id.vhost.exact else { return false }
-            let isAMQP10 = connection.info.hasSessions
-            return connection.info.isMQTT || isAMQP10
+        let observed = queue.facts.observed
+        let hasUncountedClients = observed.connections.values.map(\.info).contains { connection in
+            let mayBeInVhost = connection.vhost == nil || connection.vhost.exact == queue.id.vhost.exact
+            return mayBeInVhost && connection.protocol != "stream"
+                && connection.uncountedProtocol(on: observed.traits) != nil
         }
         // A work queue is full although no publish to it was counted, so such a client may have filled it.
         let mayHaveUncountedPublishers = hasUncountedClients && queue.role == .work && queue.latest.published == 0
@@ -111,7 +116,8 @@ struct QueueFull: ProblemRule {
     var summary: String {
         if keepsLatest { return "keeps only its latest message" }
         if let pastSummary = loss?.pastSummary { return pastSummary }
-        let full = "\(isFull ? "full at" : "keeps filling up to") \(limit.words): "
+        let scheduledPart = scheduled > 0 ? ", with \(scheduled.grouped) scheduled for later" : ""
+        let full = "\(isFull ? "full at" : "keeps filling up to") \(limit.words)\(scheduledPart): "
         guard let rate = perSecond?.perSecond else {
             return full
                 + (refuses
@@ -143,7 +149,9 @@ struct QueueFull: ProblemRule {
     var remedies: [Remedy] {
         guard !keepsLatest else { return [Remedy("Raise the limit if every message matters.")] }
         let advice =
-            if storesDeadLetters {
+            if scheduled > 0 {
+                "Raise the limit, or schedule messages in a queue of their own: they count towards it."
+            } else if storesDeadLetters {
                 "Fix the cause of the dead letters, or raise the limit."
             } else if outPerSecond == 0 {
                 "Get its consumers working, or raise the limit."
@@ -152,9 +160,9 @@ struct QueueFull: ProblemRule {
             }
         return [
             Remedy(advice),
-            Remedy(.move, "Move messages to another queue to make room."),
+            scheduled > 0 ? nil : Remedy(.move, "Move messages to another queue to make room."),
             refuses ? .setting(\.nack, in: publishers.libraries) : fate.remedy,
-            Remedy(.purge, "If its messages are not needed, purge the queue. That deletes all ready ones."),
+            Remedy(.purge, "If its messages are not needed, purge the queue. That deletes all but the unacked ones."),
         ].compactMap { $0 }
     }
 }

@@ -78,7 +78,7 @@ struct Retries: Sendable {
     /// The ways in which the queue's failed messages return to it: through the delayed retries of a quorum queue, or
     /// else through delay queues and a framework's scheduling queues.
     private static func loops(of queue: QueueFacts) -> [Loop] {
-        if queue.delaysRetries, queue.latest.keptBack > 0 {
+        if queue.record.delaysRetries, queue.latest.keptBack > 0 {
             let delay = queue.rules["delayed-retry-max"]?.integerValue ?? queue.rules["delayed-retry-min"]?.integerValue
             let loop = Loop(
                 waiting: queue.history.map(\.keptBack), failures: queue.history.map(\.redelivered),
@@ -118,7 +118,7 @@ struct Retries: Sendable {
         guard retry.failingSources.contains(where: { $0.id != queue.id }) else { return retry.ready }
         let mostWaiting = retry.ready.rows.map(\.value).max() ?? 0
         // The messages may be older than the counters, and a loop has at least one.
-        return queue.history.map { max(1, min($0.published - $0.settled - $0.total, mostWaiting)) }
+        return queue.history.map { max(1, min($0.missing, mostWaiting)) }
     }
 
     /// The loops through a framework's scheduling queues, from which a worker takes each retry and holds it until it is

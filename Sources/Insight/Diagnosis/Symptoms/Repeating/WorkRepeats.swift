@@ -61,7 +61,7 @@ struct Redeliveries: Sendable {
     /// Nil unless redeliveries are steady, more than a few consumer restarts would cause, and frequent compared with
     /// the acks. `wasLoop` says whether the previous evaluation found a loop, which lowers the thresholds.
     init?(_ queue: QueueFacts, wasLoop: Bool) {
-        guard queue.latest.redelivered > 0, !queue.delaysRetries else { return nil }
+        guard queue.latest.redelivered > 0, !queue.record.delaysRetries else { return nil }
         let redelivered = queue.history.map(\.redelivered)
         let steadyRise = queue.facts.steadyRate(of: redelivered) { window in
             // Ignore as many redeliveries as a few consumer restarts would cause.
@@ -98,12 +98,5 @@ struct Redeliveries: Sendable {
         guard isOftenAtFloor else { return false }
         let minRedeliveryRate = slowLoopPerAck * queue.settled.rate(over: period)
         return redelivered.rate(over: period) >= minRedeliveryRate
-    }
-}
-
-extension QueueFacts {
-    /// Whether returned messages wait before they are delivered again (RabbitMQ 4.3).
-    var delaysRetries: Bool {
-        record.info?.delayedRetry.map { $0 != "disabled" } ?? (rules["delayed-retry-type"] != nil)
     }
 }

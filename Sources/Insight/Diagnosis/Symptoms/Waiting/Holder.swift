@@ -16,10 +16,12 @@ struct Holder: Sendable {
     private static let linkPatience: Seconds = 51
 
     let client: Client?
-    /// The consumer's details; nil for an AMQP 1.0 or MQTT client, whose deliveries the broker does not count.
+    /// The consumer's details; nil for a client of another protocol, whose deliveries the broker does not count.
     let consumer: QueueFacts.Consumer?
     let held: Int
     let seconds: Seconds
+    /// False if only its full prefetch suggests that it has stopped.
+    var isProven = true
 
     /// The consumers of a queue that have held messages for too long. AMQP 0-9-1 consumers come first, ordered by
     /// longest stall.
@@ -36,7 +38,7 @@ struct Holder: Sendable {
                 queue.holdsScheduledTasks ? min(stall.seconds, queue.ready.duration { $0 > 0 }) : stall.seconds
             return seconds >= (wasHolder ? facts.patience : limit(of: stall, queue))
         }
-        // The broker does not count the deliveries to AMQP 1.0 links and MQTT clients, so they have their own limit.
+        // The broker does not count the deliveries of other protocols, so they have their own limit.
         let longUncountedStalls = queue.uncountedStalls.filter { stall in
             let longestPlausibleJob = Habit.jobMargin * queue.usualUncountedHold
             return stall.seconds >= max(facts.scaled(linkPatience), longestPlausibleJob)
@@ -45,7 +47,7 @@ struct Holder: Sendable {
             Holder(client: $0.consumer.client, consumer: $0.consumer, held: $0.held, seconds: $0.seconds)
         }
         let uncountedHolders = longUncountedStalls.map {
-            Holder(client: $0.client, consumer: nil, held: $0.held, seconds: $0.seconds)
+            Holder(client: $0.client, consumer: nil, held: $0.held, seconds: $0.seconds, isProven: $0.isProven)
         }
         return countedHolders + uncountedHolders
     }

@@ -51,10 +51,10 @@ struct ConfirmsBox: BoxView {
     }
 
     private func usageText(_ summary: ConfirmSummary, width: Int) -> String {
-        if summary.channelsWithoutConfirms.isEmpty, summary.confirmingChannelCount == 0 {
-            return "no channel uses confirms"
-        }
-        return noConfirmsText(width: width) ?? "all publishers use confirms"
+        if let text = noConfirmsText(width: width) { return text }
+        let protocols = state.monitor.problems.uncountedProtocols
+        if !protocols.isEmpty { return "\(protocols.listed) not counted" }
+        return summary.confirmingChannelCount == 0 ? "no channel uses confirms" : "all publishers use confirms"
     }
 
     /// Draws the rate of confirms in the given rows: as a chart, or as a line of text if there is only one row.
