@@ -217,9 +217,22 @@ struct EndpointOptions: ParsableArguments {
 
 extension EndpointOptions {
     /// Runs some work on the first endpoint that answers, and closes all endpoints afterwards.
-    func withEndpoint<Value>(_ work: (RemoteEndpoint, RemoteTarget) async throws -> Value) async throws -> Value {
+    ///
+    /// - Parameters:
+    ///   - reads: Gets the replies of the first round of requests, if the work will share them.
+    ///   - needsVhosts: Whether that round includes the vhosts.
+    func withEndpoint<Value>(
+        sharing reads: SharedReads? = nil, needsVhosts: Bool = false,
+        _ work: (RemoteEndpoint, RemoteTarget) async throws -> Value
+    ) async throws -> Value {
         try await withTarget { target in
-            let answeringIndex = try await RemoteEndpoint.firstOverview(of: target.endpoints).index
+            let answeringIndex = try await SharedReads.use(reads) {
+                let (first, vhost) = (target.endpoints[0], target.vhost ?? "/")
+                async let readAhead: Void? = reads == nil ? nil : first.readAhead(in: vhost, withVhosts: needsVhosts)
+                let index = try await RemoteEndpoint.firstOverview(of: target.endpoints).index
+                if index == 0 { await readAhead }
+                return index
+            }
             let endpoint = target.endpoints[answeringIndex]
             do { return try await work(endpoint, target) } catch EndpointError.notFound(let object) {
                 // The API has answered, so the missing object is one that the user named.

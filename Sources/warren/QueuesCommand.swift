@@ -52,9 +52,12 @@ struct QueuesCommand: Subcommand {
             for word in addresses where !filterOperators.isDisjoint(with: word) {
                 throw Failure("'\(word)' is not an address. To filter the list, use --filter '\(word)'", .usage)
             }
-            let snapshot = try await remote.adding(addresses, for: .reading).snapshot(
-                of: .queues, diagnoses: true, findsQueueUses: Snapshot.needsQueueUses(filter: filter),
-                withAllPages: true)
+            let broker = try remote.adding(addresses, for: .reading)
+            // Only the whole diagnosis knows whether a queue takes part in anything.
+            let snapshot =
+                Snapshot.needsQueueUses(filter: filter)
+                ? try await broker.snapshot(of: .queues, diagnoses: true, findsQueueUses: true, withAllPages: true)
+                : try await broker.snapshotOfQueues()
             let filteredSnapshot = try Failure.reading("--filter") { try snapshot.keepingQueues(matching: filter) }
             if snapshot.monitor.vhosts.value?.allSatisfy(\.isClosed) == true {
                 throw Failure("the user has no permission in any vhost, so no queue can be listed", .notPermitted)
@@ -100,7 +103,7 @@ struct QueuesCommand: Subcommand {
         @OptionGroup var logging: LogOptions
 
         func run() async throws {
-            try await change.run(on: words, asksAlways: false) { ids, endpoint, _ in
+            try await change.run(on: words, asksAlways: false, needsVhosts: true) { ids, endpoint, _ in
                 let vhosts = try await endpoint.vhosts()
                 guard let vhost = vhosts.first(where: { $0.name.exact == ids[0].vhost.exact }) else {
                     throw EndpointError.notFound("vhost '\(ids[0].vhost)'")
@@ -188,13 +191,18 @@ struct QueuesCommand: Subcommand {
         /// - Parameters:
         ///   - words: The broker's address and the names of the queues.
         ///   - asksAlways: Whether even a harmless change needs confirmation.
-        func run(on words: [String], asksAlways: Bool, _ makeOrders: Orders) async throws {
+        ///   - needsVhosts: Whether `makeOrders` reads the vhosts.
+        func run(on words: [String], asksAlways: Bool, needsVhosts: Bool = false, _ makeOrders: Orders) async throws {
             let anyNumberOfQueues = words.count
             let operands = try Operands(words, ["QUEUE"], more: anyNumberOfQueues, at: remote, for: .changing)
-            try await operands.remote.withEndpoint { endpoint, target in
-                let changes = try ShellChanges(at: endpoint, of: target, unlock: unlock, isDryRun: dryRun)
+            let reads = SharedReads()
+            try await operands.remote.withEndpoint(sharing: reads, needsVhosts: needsVhosts) { endpoint, target in
+                let changes = try ShellChanges(
+                    at: endpoint, of: target, unlock: unlock, isDryRun: dryRun, sharing: reads)
                 let queues = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }.uniqued()
-                let plans = try await changes.plan(makeOrders(queues, endpoint, target))
+                let plans = try await SharedReads.use(reads) {
+                    try await changes.plan(makeOrders(queues, endpoint, target))
+                }
                 let shownPlans = plans.filter { dryRun || asksAlways || !$0.radius.isHarmless }
                 // A harmless plan needs no question, but may still have a weakness to point out.
                 for plan in plans where !shownPlans.contains(where: { $0.order == plan.order }) {

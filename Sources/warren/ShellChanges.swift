@@ -67,11 +67,14 @@ struct ShellChanges: Sendable {
     private let executor: Executor
     private let progress = MoveProgress()
     private let isDryRun: Bool
+    /// What the command has read for its plans, if it makes them all before its first change.
+    private let reads: SharedReads?
 
     /// `unlock` has the values of `--unlock`.
     /// - Throws: If the broker is locked and this is no dry run, so that no question is asked in vain.
-    init(at endpoint: RemoteEndpoint, of target: RemoteTarget, unlock: [String], isDryRun: Bool = false) throws(Failure)
+    init(at endpoint: RemoteEndpoint, of target: RemoteTarget, unlock: [String], isDryRun: Bool = false, sharing reads: SharedReads? = nil) throws(Failure)
     {
+        self.reads = reads
         if !isDryRun { try target.checkAllowed(unlock: unlock) }
         mover = target.mover
         let clients = Clients(endpoint: endpoint, mover: mover) { [progress] move, tally in
@@ -90,7 +93,7 @@ struct ShellChanges: Sendable {
         var firstError: EndpointError?
         for order in orders where firstError?.isUnanswered != true {
             do {
-                var radius = try await executor.plan(order)
+                var radius = try await executor.plan(order, sharing: reads ?? SharedReads())
                 radius.statisticsInterval = statisticsInterval
                 plans.append((order, radius))
             } catch {
@@ -133,13 +136,15 @@ struct ShellChanges: Sendable {
 
     /// Carries out one plan, and leaves its result to the caller. If the broker has changed since the user confirmed it,
     /// the user is asked again. `isCurrent` says that no question came between reading the plan and this call.
+    /// `isFirst` says that no other change has either.
     /// - Throws: If the user then declines.
-    func carryOut(_ plan: Plan, isCurrent: Bool) async throws(Failure) -> Result<OrderResult, EndpointError> {
+    func carryOut(_ plan: Plan, isCurrent: Bool, isFirst: Bool = false) async throws(Failure) -> Result<OrderResult, EndpointError> {
         // SIGXFSZ would kill the process when a file exceeds the size limit. If it is ignored, the write fails instead,
         // as on a full disk.
         signal(SIGXFSZ, SIG_IGN)
         progress.begin()
-        let outcome = await executor.carryOut(plan.order.confirmed(after: plan.radius, isCurrent: isCurrent))
+        let order = plan.order.confirmed(after: plan.radius, isCurrent: isCurrent)
+        let outcome = await executor.carryOut(order, sharing: isCurrent && isFirst ? reads : nil)
         progress.end()
         if let failure = outcome.logFailure { Main.warn("the result was not logged: \(failure)") }
         guard let surprise = outcome.surprise else { return outcome.result }
@@ -184,7 +189,8 @@ struct ShellChanges: Sendable {
                 }
             }
             while !Task.isCancelled, let plan = remaining.popFirst() {
-                try report(try await carryOut(plan, isCurrent: areCurrent), of: plan.order)
+                let isFirst = remaining.count == plans.count - 1
+                try report(try await carryOut(plan, isCurrent: areCurrent, isFirst: isFirst), of: plan.order)
             }
         }
     }

@@ -113,14 +113,8 @@ extension EndpointOptions {
     ) async throws -> Snapshot {
         try await withTarget { target in
             let defaultDisplay = try DisplayOptions.parse([])
-            var settings = try defaultDisplay.settings()
-            settings.context = target.context.map(ContextLabel.init)
-            settings.diagnosis.isHurried = true
+            var settings = try Self.snapshotSettings(for: target, defaultDisplay)
             settings.diagnosis.findsQueueUses = findsQueueUses
-            settings.diagnosis.maxWaits = target.context?.maxWaits ?? []
-            settings.queues.vhost = target.vhost
-            settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)
-            settings.history = defaultDisplay.history.history(of: target)
             let session = ConsoleSession(
                 broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: defaultDisplay)
             let snapshot = try await session.snapshot(at: size, panel: panel, diagnoses: diagnoses)
@@ -129,5 +123,27 @@ extension EndpointOptions {
             let endpoint = target.endpoints.first { $0.address == snapshot.monitor.endpoint } ?? target.endpoints[0]
             return try await snapshot.withAllPages(from: endpoint)
         }
+    }
+
+    /// Reads all queues of the chosen vhost, and only as much else as their columns need.
+    func snapshotOfQueues() async throws -> Snapshot {
+        let reads = SharedReads()
+        return try await withEndpoint(sharing: reads, needsVhosts: true) { endpoint, target in
+            let settings = try Self.snapshotSettings(for: target, try DisplayOptions.parse([]))
+            return try await SharedReads.use(reads) {
+                try await Snapshot.queues(at: endpoint, settings: settings, size: ConsoleSession.snapshotSize)
+            }
+        }
+    }
+
+    private static func snapshotSettings(for target: RemoteTarget, _ display: DisplayOptions) throws -> ConsoleSettings {
+        var settings = try display.settings()
+        settings.context = target.context.map(ContextLabel.init)
+        settings.diagnosis.isHurried = true
+        settings.diagnosis.maxWaits = target.context?.maxWaits ?? []
+        settings.queues.vhost = target.vhost
+        settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)
+        settings.history = display.history.history(of: target)
+        return settings
     }
 }

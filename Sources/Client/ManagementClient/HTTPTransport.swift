@@ -147,7 +147,7 @@ final class HTTPTransport: Sendable {
     ///
     /// - Throws: If no complete reply arrives, or if its status is neither 2xx nor the request's `answeringStatus`.
     func perform(_ request: Request) async throws(EndpointError) -> Reply {
-        let reply = try await authorizedExchange(request)
+        let reply = try await sharedExchange(request)
         guard (200..<300).contains(reply.status) || reply.status == request.answeringStatus else {
             throw failure(of: request, reply)
         }
@@ -155,6 +155,19 @@ final class HTTPTransport: Sendable {
     }
 
     // MARK: Exchange
+
+    /// Sends a request, unless the current work has read the same already (`SharedReads`).
+    private func sharedExchange(_ request: Request) async throws(EndpointError) -> Reply {
+        guard request.method == .GET else {
+            defer { SharedReads.forget() }
+            return try await authorizedExchange(request)
+        }
+        // A reply that goes to a sink is not kept.
+        guard request.sink == nil else { return try await authorizedExchange(request) }
+        return try await SharedReads.reply(to: address + request.path) { [self] () throws(EndpointError) in
+            try await authorizedExchange(request)
+        }
+    }
 
     /// Sends a request with the login. If the broker refuses a token, the request is sent once more with a new one.
     /// That is safe, because the broker has not carried it out.

@@ -7,7 +7,6 @@ extension RemoteEndpoint: Forwarding {
     /// Lists the shovels. A user without the tag "policymaker" gets their status, but not their definitions.
     /// - Throws: `forbidden` without the tag monitoring (on LavinMQ, policymaker), `refused` if the plugin is missing.
     package func shovels() async throws(EndpointError) -> [ShovelInfo] {
-        let tag = try await capabilities().shovelTag.rawValue
         // Read the definitions before the status. In the other order, a shovel created between the two requests would
         // seem to be defined but not running.
         var parameters: [ParameterInfo] = []
@@ -16,9 +15,12 @@ extension RemoteEndpoint: Forwarding {
         } catch .forbidden {
             // Continue without the definitions. A shovel's detail view tells the user which tag is missing.
         }
-        let reports: [ShovelInfo] = try await list(
-            "/api/shovels", "the list of shovels", plugin: "rabbitmq_shovel_management", tag: tag)
-        return ShovelInfo.list(reports: reports, parameters: parameters)
+        return ShovelInfo.list(reports: try await shovelReports(), parameters: parameters)
+    }
+
+    package func shovelReports() async throws(EndpointError) -> [ShovelInfo] {
+        let tag = try await capabilities().shovelTag.rawValue
+        return try await list("/api/shovels", "the list of shovels", plugin: "rabbitmq_shovel_management", tag: tag)
     }
 
     /// Restarts a dynamic shovel. LavinMQ has no such request.

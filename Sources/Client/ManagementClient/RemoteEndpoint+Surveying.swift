@@ -42,8 +42,10 @@ extension RemoteEndpoint: Surveying {
         let roomForNamesakes = ids.count
         let pageSize = min(ids.count + roomForNamesakes, EndpointCapabilities.largestPage)
         let paging = "&page=1&page_size=\(pageSize)&use_regex=true&name=\(filter)"
+        let vhosts = ids.map(\.vhost).distinctNames
+        let scope = vhosts.count == 1 ? "/" + vhosts[0].percentEncoded : ""
         let page: Page<WithSamples<QueueInfo>> = try await get(
-            "/api/queues" + Self.samplesQuery("lengths", "msg_rates") + paging, "the history of the queues",
+            "/api/queues" + scope + Self.samplesQuery("lengths", "msg_rates") + paging, "the history of the queues",
             tag: "management")
         return page.items.filter { ids.contains($0.object.id) }.map { ($0.object, $0.samples.counters) }
     }

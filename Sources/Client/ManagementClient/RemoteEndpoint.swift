@@ -94,6 +94,15 @@ package final class RemoteEndpoint: Inspecting, Administering {
         return capabilities
     }
 
+    /// Sends at once the requests that any work in a vhost begins with. That saves their round trips for work that shares
+    /// these reads (`SharedReads`), and leaves their errors to it.
+    package func readAhead(in vhost: String, withVhosts: Bool) async {
+        async let login = try? user()
+        async let vhosts: [VhostInfo]? = withVhosts ? try? listedVhosts() : nil
+        if vhost.contains("/") { _ = try? await hasDecodingProxy() }
+        _ = await (login, vhosts)
+    }
+
     /// Returns as soon as the broker has accepted the login, and otherwise throws as ``capabilities()`` does.
     ///
     /// It first asks who the user is. The overview takes RabbitMQ much longer if it has many vhosts, and a minute while a

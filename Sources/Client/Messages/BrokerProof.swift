@@ -41,12 +41,12 @@ struct BrokerProof {
         self.origin = origin
         self.endpoint = endpoint
         guard origin != .thisProcess else { return }
+        async let nodes = onlyReads ? nil : try? endpoint.visibleNodes()
         overview = try? await endpoint.overview()
-        guard !onlyReads else { return }
         // Declare a queue only if most nodes are running, because the declaration would otherwise hang for a minute. If
         // the user may not list the nodes, assume that they are running.
-        let nodes = (try? await endpoint.nodes()) ?? []
-        mayDeclare = !nodes.lacksMajority
+        let lacksMajority = await nodes?.lacksMajority == true
+        mayDeclare = !onlyReads && !lacksMajority
     }
 
     /// Opens a connection and checks that it reaches the broker behind the management endpoint: first with a temporary
@@ -132,7 +132,7 @@ struct BrokerProof {
         while true {
             let isLastAttempt = ContinuousClock.now > deadline
             do throws(EndpointError) {
-                if try await isListed() { return .same }
+                if try await SharedReads.use(nil, for: isListed) { return .same }
             } catch {
                 return .unknown(error.message)
             }

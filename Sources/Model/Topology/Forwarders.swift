@@ -37,16 +37,18 @@ package struct Forwarders: Sendable {
             return Forwarders(links: [])
         }
         let configuring = endpoint as? any Configuring
-        async let shovelList = outcome { () async throws(EndpointError) in try await plugins.shovels() }
+        async let shovelList = outcome { () async throws(EndpointError) in try await plugins.shovelReports() }
         async let linkList = outcome { () async throws(EndpointError) in try await plugins.federationLinks() }
         async let parameterList = outcome { () async throws(EndpointError) in
             try await configuring?.runtimeParameters(vhost: nil) ?? []
         }
         let shovelResult = await shovelList
-        let shovels = try valueUnlessRefused(shovelResult)
+        let reports = try valueUnlessRefused(shovelResult)
         let linkResult = await linkList
         let links = try valueUnlessRefused(linkResult)
         let parameters = try valueUnlessRefused(await parameterList)
+        let shovelParameters = (parameters ?? []).filter { $0.component == shovelComponent }
+        let shovels = reports.map { ShovelInfo.list(reports: $0, parameters: shovelParameters) }
         let lacksMonitoringTag = isForbidden(shovelResult) || isForbidden(linkResult)
         var forwarders = Forwarders(shovels: shovels, links: links, parameters: parameters ?? [])
         if shovels != nil || links != nil {

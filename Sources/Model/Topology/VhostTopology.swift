@@ -29,10 +29,12 @@ package final class VhostTopology: Sendable {
     package static func read(_ vhost: String, at endpoint: any Inspecting) async throws(EndpointError) -> VhostTopology
     {
         let broker = try await endpoint.capabilities()
-        let (queues, (exchanges, bindings)) = try await concurrently { () throws(EndpointError) in
+        let (queues, exchanges, bindings) = try await concurrently { () throws(EndpointError) in
             try await endpoint.everyQueue(vhost: vhost)
         } and: { () throws(EndpointError) in
-            (try await endpoint.everyExchange(vhost: vhost), try await endpoint.bindings(.all(vhost: vhost)))
+            try await endpoint.everyExchange(vhost: vhost)
+        } and: { () throws(EndpointError) in
+            try await endpoint.bindings(.all(vhost: vhost))
         }
         // The policies are needed only to work out a queue's effective policy, or an exchange's alternate exchange.
         let needsPolicies =

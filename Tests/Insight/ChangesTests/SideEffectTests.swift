@@ -32,6 +32,7 @@ struct SideEffectTests {
             guard mayReadPlugins else { throw .forbidden("the list", tagNeeded: "monitoring") }
             return parameters
         }
+        func shovelReports() throws(EndpointError) -> [ShovelInfo] { try shovels() }
         func shovels() throws(EndpointError) -> [ShovelInfo] {
             let defined = try runtimeParameters(vhost: nil).filter { $0.component == "shovel" }
             // As RabbitMQ 4.3.6 reports a local shovel.

@@ -180,6 +180,15 @@ package struct Snapshot: Sendable {
 }
 
 extension Snapshot {
+    /// The Queues panel with all its rows, read in three rounds of requests. It shows only the problems of queues that
+    /// need no clients' figures.
+    package static func queues(at endpoint: any Inspecting, settings: ConsoleSettings, size: Size)
+        async throws(EndpointError) -> Snapshot
+    {
+        let monitor = try await QueueListing.read(settings.queues, at: endpoint, options: settings.diagnosis)
+        return Snapshot(of: monitor, settings: settings, size: size)
+    }
+
     /// Draws a panel from a state of the monitor. For the Events panel, it first loads the events of earlier runs.
     init(of monitor: MonitorState, settings: ConsoleSettings, size: Size, panel: PanelID = .queues) {
         var state = ConsoleState(settings: settings, monitor: monitor, size: size, panel: panel)

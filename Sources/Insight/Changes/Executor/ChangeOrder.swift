@@ -31,6 +31,8 @@ package struct ChangeOrder: Sendable {
     package var evidence: Evidence?
     /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
     package var onlyReads: Bool
+    /// Whether ``perform`` reads only before it acts and waits for nothing, so that a fresh plan's replies will do.
+    var actsAtOnce = false
     /// Whether ``perform`` connects over AMQP, so that the confirmation names that address.
     package var usesAMQP: Bool
     /// What the user's permissions must allow, by the name of each queue or exchange in the target's vhost.

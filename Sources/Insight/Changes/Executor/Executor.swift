@@ -46,16 +46,37 @@ package struct Executor: Sendable {
     }
 
     /// Reads what an order would do. It changes nothing, so it also works on a locked broker.
+    ///
+    /// - Parameter reads: What the caller has just read, and will not be asked again.
     /// - Throws: The error that the order would meet, as far as that can be known beforehand.
-    package func plan(_ order: ChangeOrder) async throws(EndpointError) -> BlastRadius {
-        try await checkReadiness(for: order)
-        var radius = try await order.readConsequences(PlanSource(clients.endpoint)).get()
+    package func plan(_ order: ChangeOrder, sharing reads: SharedReads = SharedReads()) async throws(EndpointError)
+        -> BlastRadius
+    {
+        try await SharedReads.use(reads) { () throws(EndpointError) in
+            var (_, radius, arePermissionsKnown) = try await concurrently { () throws(EndpointError) in
+                try await checkReadiness(for: order)
+            } and: { () throws(EndpointError) in
+                try await readConsequences(of: order)
+            } and: { () throws(EndpointError) in
+                try await checkPermissions(for: order)
+            }
+            radius.arePermissionsUnknown = !arePermissionsKnown
+            return radius
+        }
+    }
+
+    private func readConsequences(of order: ChangeOrder) async throws(EndpointError) -> BlastRadius {
+        // An order describes its queues only after its side effects are known, so they are read ahead.
+        let endpoint = clients.endpoint
+        async let queues = order.operations.compactMap(\.declaredOrDeletedQueue).prefix(PlanSource.maxSingleReads)
+            .mapAtOnce { id throws(EndpointError) in try await endpoint.existingQueue(id) }
+        let radius = try await order.readConsequences(PlanSource(endpoint)).get()
+        _ = await queues
         if order.usesAMQP, order.kind != .other { try await (clients.mover as? any QueuePurging)?.requireAddress() }
-        radius.arePermissionsUnknown = try await !checkPermissions(for: order)
         return radius
     }
 
-    /// The part of ``plan(_:)`` that reads nothing of the order's target, for a caller that plans a move itself.
+    /// The part of ``plan(_:sharing:)`` that reads nothing of the order's target, for a caller that plans a move itself.
     package func checkReadiness(for order: ChangeOrder) async throws(EndpointError) {
         try log.checkWritable()
         try await checkMajority(for: order)
@@ -70,11 +91,13 @@ package struct Executor: Sendable {
     /// Logs an order, carries it out and logs its result. Nothing is sent if the broker is locked, if it lacks a
     /// majority that the order needs, if it no longer fits the confirmed plan, or if the first line cannot be logged. No
     /// order is sent twice.
-    package func carryOut(_ order: ChangeOrder) async -> Outcome {
+    ///
+    /// - Parameter reads: Those of a plan that was read just now, with no question and no other change since.
+    package func carryOut(_ order: ChangeOrder, sharing reads: SharedReads? = nil) async -> Outcome {
         var record: ActionRecord
         do throws(EndpointError) {
             if let lockRefusal, !order.onlyReads { throw .notPermitted(reason: lockRefusal) }
-            try await checkMajority(for: order)
+            try await SharedReads.use(reads) { () throws(EndpointError) in try await checkMajority(for: order) }
             if let surprise = try await check(order) {
                 return Outcome(result: .failure(surprise.error), surprise: surprise)
             }
@@ -86,13 +109,14 @@ package struct Executor: Sendable {
                 result: .failure(error.leavesResultUnknown ? .notBegun("the change", reason: error.message) : error))
         }
 
-        var outcome = Outcome(result: await order.run(clients), undo: order.approval?.plan.undo(for: order.target))
+        let result = await SharedReads.use(order.actsAtOnce ? reads : nil) { await order.run(clients) }
+        var outcome = Outcome(result: result, undo: order.approval?.plan.undo(for: order.target))
         record.end(with: outcome.result, at: Date())
         do { try log.append(record) } catch { outcome.logFailure = error }
         return outcome
     }
 
-    /// Compares the broker with the plan that was confirmed. ``carryOut(_:)`` does that itself, so this is for a caller
+    /// Compares the broker with the plan that was confirmed. ``carryOut(_:sharing:)`` does that itself, so this is for a caller
     /// that must read messages before it can name its order.
     package func check(_ order: ChangeOrder) async throws(EndpointError) -> Surprise? {
         guard let (plan, position) = order.approval else { return nil }
@@ -134,10 +158,19 @@ package struct Executor: Sendable {
     private func permission(of user: EndpointUser, in vhost: String) async throws(EndpointError) -> PermissionInfo? {
         guard user.has(.administrator) else { return nil }
         do throws(EndpointError) {
-            return try await clients.endpoint.configuring.settings([.permission], vhost: vhost, name: user.name)
-                .permissions.first
+            return try await clients.endpoint.configuring.settings([.permission], vhost: nil, name: user.name)
+                .permissions.first { $0.vhost.exact == vhost.exact }
         } catch let error where error.isRefusal {
             return nil
+        }
+    }
+}
+
+extension BrokerOperation {
+    fileprivate var declaredOrDeletedQueue: QueueID? {
+        switch self {
+        case .declareQueue(let id, _), .deleteQueue(let id): id
+        default: nil
         }
     }
 }

@@ -59,17 +59,3 @@ extension BrokerOperation {
         }
     }
 }
-
-extension Inspecting {
-    /// The nodes and whether each is running, by the request that a silent node delays least. Empty if the user may not
-    /// list them.
-    func visibleNodes() async throws(EndpointError) -> [NodeInfo] {
-        guard try await capabilities().user?.has(.monitoring) != false else { return [] }
-        do throws(EndpointError) {
-            if let asking = self as? any NodeAsking { return try await asking.bareNodes() }
-            return try await nodes()
-        } catch let error where error.isRefusal {
-            return []
-        }
-    }
-}

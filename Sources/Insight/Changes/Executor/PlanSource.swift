@@ -28,21 +28,27 @@ package struct PlanSource: Sendable {
     /// Reads queues with their statistics and their latest counts, in the order of `ids`. Those that do not exist are
     /// left out. With `countsUnacked`, the last check also makes sure that an empty queue has no unacknowledged messages.
     func queues(_ ids: [QueueID], countsUnacked: Bool = false) async throws(EndpointError) -> [QueueInfo] {
-        try await withLatestCounts(try await withStatistics(ids), countsUnacked: countsUnacked)
+        let (queues, counts) = try await concurrently { () throws(EndpointError) in
+            try await withStatistics(ids)
+        } and: { () throws(EndpointError) in
+            try await latestCounts(of: ids)
+        }
+        return try await updating(queues, with: counts, countsUnacked: countsUnacked)
     }
 
     /// Like ``queues(_:countsUnacked:)`` for all queues of a vhost, including those whose names no URL can contain.
     func queues(inVhost vhost: String) async throws(EndpointError) -> [QueueInfo] {
         let queues = try await endpoint.everyQueue(vhost: vhost, withStatistics: true)
-        return try await withLatestCounts(queues, countsUnacked: false)
+        return try await updating(queues, with: try await latestCounts(of: queues.map(\.id)), countsUnacked: false)
     }
 
-    private func withLatestCounts(_ queues: [QueueInfo], countsUnacked: Bool) async throws(EndpointError) -> [QueueInfo]
+    private func updating(_ queues: [QueueInfo], with counts: [QueueID: QueueInfo], countsUnacked: Bool)
+        async throws(EndpointError) -> [QueueInfo]
     {
         var queues = queues
         let broker = try await endpoint.capabilities()
         guard broker.has(.delayedStatistics) else { return queues }
-        try await updateCounts(of: &queues)
+        queues.updateCounts(from: counts)
         guard needsCurrentCounts else { return queues }
 
         // No other connection may ask an exclusive queue.
@@ -55,7 +61,7 @@ package struct PlanSource: Sendable {
         }
         if hasDoubtfulZero {
             do { try await Task.sleep(for: broker.statisticsInterval + Self.reportMargin) } catch { throw .cancelled }
-            try await updateCounts(of: &queues)
+            queues.updateCounts(from: try await latestCounts(of: queues.map(\.id)))
             lengths = await counter?.lengths(of: sharedQueues, at: endpoint) ?? [:]
         }
         for index in queues.indices {
@@ -72,20 +78,18 @@ package struct PlanSource: Sendable {
             let listed = try await listing(of: ids, withStatistics: true)
             return ids.compactMap { listed[$0] }
         }
-        var queues: [QueueInfo] = []
-        for id in ids {
-            if let queue = try await endpoint.existingQueue(id) { queues.append(queue) }
-        }
-        return queues
+        let results = await ids.mapAtOnce { id throws(EndpointError) in try await endpoint.existingQueue(id) }
+        return try results.map { result throws(EndpointError) in try result.get() }.compactMap { $0 }
     }
 
-    private func updateCounts(of queues: inout [QueueInfo]) async throws(EndpointError) {
-        if queues.count == 1 {
-            return queues[0].updateCounts(from: try await endpoint.listedQueue(queues[0].id, withStatistics: false))
-        }
-        let listed = try await listing(of: queues.map(\.id), withStatistics: false)
-        for index in queues.indices {
-            if let current = listed[queues[index].id] { queues[index].updateCounts(from: current) }
+    /// The queues as listed without statistics; empty if the broker's statistics are as recent.
+    private func latestCounts(of ids: [QueueID]) async throws(EndpointError) -> [QueueID: QueueInfo] {
+        guard try await endpoint.capabilities().has(.delayedStatistics) else { return [:] }
+        guard ids.count == 1 else { return try await listing(of: ids, withStatistics: false) }
+        do throws(EndpointError) {
+            return [ids[0]: try await endpoint.listedQueue(ids[0], withStatistics: false)]
+        } catch .notFound {
+            return [:]
         }
     }
 
@@ -98,5 +102,13 @@ package struct PlanSource: Sendable {
             }
         }
         return queues
+    }
+}
+
+extension [QueueInfo] {
+    fileprivate mutating func updateCounts(from listed: [QueueID: QueueInfo]) {
+        for index in indices {
+            if let current = listed[self[index].id] { self[index].updateCounts(from: current) }
+        }
     }
 }

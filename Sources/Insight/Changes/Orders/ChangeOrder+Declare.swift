@@ -37,6 +37,7 @@ extension NewQueue {
     /// Declares the queues that are missing, so it can be repeated.
     package var order: ChangeOrder {
         var order = ChangeOrder.declareQueue(id, settings)
+        order.actsAtOnce = true
         order.permissions = [(id.name, .declare)]
         if let deadLetters {
             order.operations.insert(.declareQueue(deadLetters.id, deadLetters.settings), at: 0)

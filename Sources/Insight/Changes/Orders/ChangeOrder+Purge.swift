@@ -24,6 +24,7 @@ extension ChangeOrder {
                 let count = try await endpoint.purgeQueue(vhost: id.vhost, name: id.name)
                 return count.map(OrderResult.removed) ?? .purgedAbout(estimate)
             }, evidence: .emptyQueue(id))
+        order.actsAtOnce = true
         order.permissions = [(id.name, .purge)]
         return order
     }

@@ -29,23 +29,31 @@ struct QueueRemoval: Sendable {
     /// The plan for a single queue.
     /// - Throws: `notFound` if the queue does not exist, and `notBegun` if it cannot be purged or deleted.
     @Sendable func readOne(_ source: PlanSource, _ effects: SideEffects) async throws(EndpointError) -> BlastRadius {
-        guard let queue = try await source.queues(ids, countsUnacked: isDeletion).first else {
+        let (queues, nodes, delayed) = try await concurrently { () throws(EndpointError) in
+            try await source.queues(ids, countsUnacked: isDeletion)
+        } and: { () throws(EndpointError) in
+            isDeletion ? [] : try await source.endpoint.visibleNodes()
+        } and: { () throws(EndpointError) in
+            try await sentencesAboutDelays(before: ids, at: source)
+        }
+        guard let queue = queues.first else {
             throw .notFound("queue '\(ids[0].name)' in vhost '\(ids[0].vhost)'")
         }
         if isDeletion {
             if let reason = queue.deletionRefusal { throw .notBegun("the deletion", reason: reason) }
-        } else if let reason = queue.purgeRefusal(among: try await source.endpoint.visibleNodes()) {
+        } else if let reason = queue.purgeRefusal(among: nodes) {
             throw .notBegun("the purge", reason: reason)
         }
         if let reason = obstacleToCopy(of: queue) { throw .notBegun("the copy", reason: reason) }
-        return try await radius(of: [queue], effects, at: source)
+        return try await radius(of: [queue], effects, delayed: delayed, at: source)
     }
 
     /// The plan for marked queues. One that cannot be changed does not stop the others.
     func readGroup(_ source: PlanSource, _ effects: SideEffects) async throws(EndpointError) -> BlastRadius {
         let queues = try await source.queues(ids, countsUnacked: isDeletion)
         let changedQueues = queues.filter { obstacleToCopy(of: $0) == nil }
-        var radius = try await radius(of: changedQueues, effects, at: source)
+        let delayed = try await sentencesAboutDelays(before: changedQueues.map(\.id), at: source)
+        var radius = try await radius(of: changedQueues, effects, delayed: delayed, at: source)
         for queue in changedQueues { radius.ownConsequences[.change(queue.id)] = .init() }
         radius.allowsOptions = false
         let namesVhosts = ids.map(\.vhost).distinctNames.count > 1
@@ -66,13 +74,17 @@ struct QueueRemoval: Sendable {
         return isDeletion && hasConsumers ? QueueCopy.consumerRefusal : nil
     }
 
-    private func radius(of queues: [QueueInfo], _ effects: SideEffects, at source: PlanSource)
+    /// Names the messages that a purge does not reach, because they are still on their way.
+    private func sentencesAboutDelays(before ids: [QueueID], at source: PlanSource) async throws(EndpointError)
+        -> [String]
+    {
+        isDeletion ? [] : try await DelayQueues.sentences(leadingTo: ids, at: source)
+    }
+
+    private func radius(of queues: [QueueInfo], _ effects: SideEffects, delayed: [String], at source: PlanSource)
         async throws(EndpointError) -> BlastRadius
     {
-        let remarks =
-            isDeletion
-            ? try await sentencesAboutUse(of: queues, at: source.endpoint)
-            : try await DelayQueues.sentences(leadingTo: queues.map(\.id), at: source)
+        let remarks = isDeletion ? try await sentencesAboutUse(of: queues, at: source.endpoint) : delayed
         let broker = try await source.endpoint.capabilities().traits
         let plain =
             isDeletion

@@ -44,14 +44,20 @@ struct SideEffectReader {
         return effects
     }
 
-    /// Prefetches the lists that the audit will need, in two rounds of concurrent requests instead of one by one.
+    /// Prefetches the lists that the audit will need, with concurrent requests instead of one by one. On a large broker
+    /// the vhost's queues are counted first.
     private mutating func readAhead(in vhost: String, withBindings: Bool) async {
         let hasAlreadyRead = (try? topology.queueCount(in: vhost)) != nil
         guard !hasAlreadyRead else { return }
-        await topology.readAhead([.queueCount(vhost), .policies(vhost), .forwarders], at: endpoint)
-        guard let count = try? topology.queueCount(in: vhost), count <= Self.maxAuditedQueues else { return }
+        let settings: [TopologyExcerpt.Part] = [.policies(vhost), .forwarders]
         let bindings: [TopologyExcerpt.Part] = withBindings ? [.bindings(.all(vhost: vhost))] : []
-        await topology.readAhead([.queues(vhost), .exchanges(vhost)] + bindings, at: endpoint)
+        let lists = [.queues(vhost), .exchanges(vhost)] + bindings
+        let brokerQueueCount = (try? await endpoint.capabilities())?.initialTotals?.queues ?? .max
+        if brokerQueueCount <= Self.maxAuditedQueues { return await topology.readAhead(settings + lists, at: endpoint) }
+
+        await topology.readAhead(settings + [.queueCount(vhost)], at: endpoint)
+        guard let count = try? topology.queueCount(in: vhost), count <= Self.maxAuditedQueues else { return }
+        await topology.readAhead(lists, at: endpoint)
     }
 
     /// Returns the result of `question`. Whenever it throws a missing part of the topology, this reads that part from

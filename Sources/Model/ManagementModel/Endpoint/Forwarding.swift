@@ -6,6 +6,9 @@ package protocol Forwarding: Sendable {
     /// The shovels that the user may see, including those that are defined but report no status.
     func shovels() async throws(EndpointError) -> [ShovelInfo]
 
+    /// Only what the nodes report of their shovels, for a caller that reads the runtime parameters anyway.
+    func shovelReports() async throws(EndpointError) -> [ShovelInfo]
+
     /// Stops a dynamic shovel and starts it again.
     /// - Throws: ``EndpointError/notFound(_:)`` if no node reports it.
     func restartShovel(_ id: ObjectID) async throws(EndpointError)

@@ -118,7 +118,12 @@ extension Inspecting {
     /// The policies of a vhost, or of all vhosts, followed by the operator policies.
     package func allPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
         guard try await capabilities().hasPolicies else { return [] }
-        return try await policies(vhost: vhost) + operatorPolicies(vhost: vhost)
+        let (own, ofOperator) = try await concurrently { () throws(EndpointError) in
+            try await policies(vhost: vhost)
+        } and: { () throws(EndpointError) in
+            try await self.operatorPolicies(vhost: vhost)
+        }
+        return own + ofOperator
     }
 
     /// Reads all pages of exchanges. If `vhost` is nil, they cover all vhosts that the user may see.

@@ -52,3 +52,17 @@ package enum Heartbeat: String, Hashable, Sendable, Codable {
     /// The timeout of the check. A node usually responds within 2 ms.
     package static let limit = Duration.milliseconds(2_800)
 }
+
+extension Inspecting {
+    /// The nodes and whether each is running, by the request that a silent node delays least. Empty if the user may not
+    /// list them.
+    package func visibleNodes() async throws(EndpointError) -> [NodeInfo] {
+        guard try await capabilities().user?.has(.monitoring) != false else { return [] }
+        do throws(EndpointError) {
+            if let asking = self as? any NodeAsking { return try await asking.bareNodes() }
+            return try await nodes()
+        } catch let error where error.isRefusal {
+            return []
+        }
+    }
+}

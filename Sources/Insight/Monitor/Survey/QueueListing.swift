@@ -1,0 +1,104 @@
+import Foundation
+import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// Reads the queues of one vhost, or of all, once. A diagnosis of just those gives their ages and the traffic that the
+/// broker does not count.
+package struct QueueListing: Sendable {
+    /// No further samples are requested after this time, so on a large broker some ages stay unknown.
+    private static let patience = Duration.seconds(5)
+    /// The samples of this many queues are requested together, and this many requests are sent at once.
+    private static let queuesPerRequest = 40
+    private static let requestsPerRound = 6
+    /// The lists that decide what a queue is for, and whether its traffic is counted.
+    private static let supportingLists: [Source] = [.nodes, .exchanges, .bindings, .consumers, .connections]
+
+    private let endpoint: any Inspecting
+    private let vhost: String?
+
+    /// A state with every queue in the order of `request`, the overview, the vhosts and the diagnosis of the queues.
+    /// - Throws: If one of the first three cannot be read.
+    package static func read(_ request: QueuePageRequest, at endpoint: any Inspecting, options: DiagnosisOptions)
+        async throws(EndpointError) -> MonitorState
+    {
+        let listing = Self(endpoint: endpoint, vhost: request.vhost)
+        let broker = try await endpoint.capabilities()
+        let overview = try await endpoint.overview()
+        let ((queues, pasts), lists, vhosts) = try await concurrently { () throws(EndpointError) in
+            let queues = try await endpoint.everyQueue(vhost: request.vhost, withStatistics: true)
+            return (queues, await listing.pasts(of: queues, on: broker))
+        } and: { () throws(EndpointError) in
+            await supportingLists.mapAtOnce { await listing.readings(of: $0, on: broker) }.flatMap { (try? $0.get()) ?? [] }
+        } and: { () throws(EndpointError) in
+            try await endpoint.vhosts()
+        }
+
+        var state = MonitorState(endpoints: [endpoint.address], queues: request)
+        state.status = .live
+        state.wallClock = Date.now.timeIntervalSince1970
+        state.capabilities = broker
+        state.overview.store(overview, at: .zero)
+        state.vhosts.store(vhosts, at: .zero)
+        var wholeList = request
+        wholeList.pageSize = max(1, queues.count)
+        state.queues.store(Page(whole: try wholeList.page(of: queues).items), at: .zero)
+
+        var diagnosis = Diagnosis(patience: options.patience, maxWaits: options.maxWaits, wallClock: state.wallClock)
+        let unneeded: [Reading] = [.policies([]), .channels([])]
+        for reading in [.broker(BrokerProfile(broker)), .overview(overview), .queues(queues)] + lists + unneeded + pasts {
+            diagnosis.record(reading, at: 0)
+        }
+        diagnosis.evaluate(at: 0)
+        state.problems = diagnosis.log
+        return state
+    }
+
+    /// One of the ``supportingLists``, or its failure.
+    private func readings(of source: Source, on broker: EndpointCapabilities) async -> [Reading] {
+        do throws(EndpointError) {
+            switch source {
+            case .nodes:
+                guard broker.user?.has(.monitoring) != false else { return [] }
+                return [.resources(try await endpoint.nodes().filter { $0.running != false }.map(NodeResources.init))]
+            case .exchanges: return [.exchanges(try await endpoint.everyExchange(vhost: vhost))]
+            case .bindings: return [.bindings(try await endpoint.bindings(.all(vhost: vhost)))]
+            case .consumers: return [.consumers(try await endpoint.consumers(vhost: vhost))]
+            default:
+                let connections = try await endpoint.everyConnection(vhost: vhost)
+                let linked = broker.has(.sessions) ? connections.filter(\.hasSessions) : []
+                let requests = linked.prefix(QueueLinks.maxConnections).map { DetailRequest.links(connection: $0.name) }
+                return [.connections(connections)] + (await answers(to: requests))
+            }
+        } catch {
+            return [.failed(source, reason: error.message)]
+        }
+    }
+
+    /// The samples of the queues that hold messages, the fullest first. A queue whose samples do not come has no age.
+    private func pasts(of queues: [QueueInfo], on broker: EndpointCapabilities) async -> [Reading] {
+        guard broker.has(.keptCounters), broker.keepsHistory, let samples = endpoint as? any Surveying else { return [] }
+        let holding = queues.filter { $0.messages ?? 0 > 0 && $0.type != .stream }
+        var pending = holding.sorted { $0.messages ?? 0 > $1.messages ?? 0 }.map(\.id)[...]
+        let deadline = ContinuousClock.now + Self.patience
+        var readings: [Reading] = []
+        while !pending.isEmpty, .now < deadline {
+            let ids = Array(pending.prefix(Self.queuesPerRequest * Self.requestsPerRound))
+            pending = pending.dropFirst(ids.count)
+            let batches = stride(from: 0, to: ids.count, by: Self.queuesPerRequest).map {
+                Array(ids[$0...].prefix(Self.queuesPerRequest))
+            }
+            let found = await batches.mapAtOnce { batch throws(EndpointError) in try await samples.queuesWithPast(batch) }
+                .flatMap { (try? $0.get()) ?? [] }
+            // Long names, and namesakes in other vhosts, can crowd a queue out of its batch.
+            let missing = Set(ids).subtracting(found.map(\.queue.id))
+            readings += found.map { .queue($0.queue, past: $0.past) }
+            readings += await answers(to: missing.sorted().map(DetailRequest.queue))
+        }
+        return readings
+    }
+
+    private func answers(to requests: [DetailRequest]) async -> [Reading] {
+        let results = await requests.mapAtOnce { request throws(EndpointError) in try await request.read(at: endpoint) }
+        return zip(requests, results).map { (try? $1.get()) ?? .unanswered($0) }
+    }
+}
