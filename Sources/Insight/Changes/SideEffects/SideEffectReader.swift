@@ -52,7 +52,7 @@ struct SideEffectReader {
         let settings: [TopologyExcerpt.Part] = [.policies(vhost), .forwarders]
         let bindings: [TopologyExcerpt.Part] = withBindings ? [.bindings(.all(vhost: vhost))] : []
         let lists = [.queues(vhost), .exchanges(vhost)] + bindings
-        let brokerQueueCount = (try? await endpoint.capabilities())?.initialTotals?.queues ?? .max
+        let brokerQueueCount = (try? await endpoint.capabilities())?.initialTotals.queues ?? .max
         if brokerQueueCount <= Self.maxAuditedQueues { return await topology.readAhead(settings + lists, at: endpoint) }
 
         await topology.readAhead(settings + [.queueCount(vhost)], at: endpoint)

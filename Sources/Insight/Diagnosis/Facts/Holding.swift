@@ -1,4 +1,3 @@
-import WarrenBasics
 import WarrenManagementModel
 
 /// How long a queue's or a channel's consumers keep their messages.
@@ -124,7 +123,7 @@ extension QueueFacts {
             else { return nil }
             return UncountedStall(client: client, held: prefetch, seconds: queueUnchangedFor, isProven: false)
         }
-        let areAllFull = stalls.count == consumers.count && latest.unacked >= stalls.map(\.held).saturatedSum
+        let areAllFull = stalls.count == consumers.count && latest.unacked >= stalls.reduce(0) { $0 &+ $1.held }
         return areAllFull ? stalls : []
     }
 

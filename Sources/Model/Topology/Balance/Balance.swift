@@ -14,10 +14,10 @@ package import WarrenManagementModel
 package struct Balance: Sendable {
     /// The figures of one queue, for as long as they were seen unchanged. Times are seconds on any one clock.
     package struct Sample: Sendable {
-        let from, until: Double
+        package let from, until: Double
         /// Running counts.
-        let entered, left: Int
-        let held: Int
+        package let entered, left: Int
+        package let held: Int
 
         package init(from: Double, until: Double, entered: Int, left: Int, held: Int) {
             self.from = from

@@ -91,7 +91,7 @@ struct ActionCheck {
         case .restartShovel, .restartLink, .fixForUpgrade: checkPlugins()
         case .upgradeTarget:
             _ = press()
-            #expect(state.flowingText.contains("RabbitMQ 3.13.7 → 4.2") && !state.flowingText.contains("takes 2 steps"))
+            #expect(state.flowingText.contains("takes 2 steps: 3.13 → 4.2 → 4.3."))
         case .faster: #expect(press().isEmpty && state.status?.text == "faster: only in warren replay")
         case .savePast:
             _ = state.update(.monitor(state.monitor), at: state.now)

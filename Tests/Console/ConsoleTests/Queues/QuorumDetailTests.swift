@@ -34,7 +34,7 @@ private func delayedMessages() throws {
     _ = state.press([.backTab, .backTab])
     #expect(state.targetRow?.isProblem == false)
     for text in [
-        "delayed 7 next retry 2026-12-26 05:40:19 UTC", "delivery limit 5 retries, then the message is dropped",
+        "delayed 7 next due 2026-12-26 05:40:19 UTC", "delivery limit 5 retries, then the message is dropped",
         "delayed retry 2.0s to 30s after every return",
     ] {
         #expect(state.detailText.contains(text))

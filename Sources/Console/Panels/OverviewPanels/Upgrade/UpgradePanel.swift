@@ -220,7 +220,7 @@ extension UpgradeChecklist.Item {
     /// A link to the affected object in its own panel; nil for a feature flag.
     fileprivate var object: ObjectRef? {
         switch kind {
-        case .flag: nil
+        case .flag, .feature: nil
         case .node: .node(id.name)
         case .connection: .connection(id.name)
         case .queue: .queue(id)

@@ -1,7 +1,7 @@
 import WarrenBasics
-import WarrenChanges
 package import WarrenConsoleKit
 import WarrenDiagnosis
+import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
 

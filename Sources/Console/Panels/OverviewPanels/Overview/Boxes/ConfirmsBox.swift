@@ -1,6 +1,7 @@
 import WarrenBasics
 import WarrenClusterPanels
 import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
