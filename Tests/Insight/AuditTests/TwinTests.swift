@@ -21,7 +21,7 @@ struct TwinTests {
         #expect(
             Set(Rule.allCases).subtracting(RuleFixture.all.map(\.rule)) == [
                 .shovelWithoutTarget, .forwardingUnconfirmed, .backlogDeleted, .retryOutlivesMessage,
-                .commitHidesRefusal, .messagesDiscarded, .brokenBinding, .twoNodes,
+                .commitHidesRefusal, .messagesDiscarded, .brokenBinding, .twoNodes, .selectorLost,
             ])
     }
 

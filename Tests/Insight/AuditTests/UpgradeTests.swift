@@ -42,7 +42,7 @@ struct UpgradeTests {
         "the steps are the fewest that RabbitMQ supports",
         arguments: [
             ("3.10.8", "4.3", "3.11 3.12 3.13 4.2 4.3"), ("3.13.7", "4.1", "4.1"), ("4.0.5", "4.3", "4.2 4.3"),
-            ("4.3.6", "4.3", ""),
+            ("4.3.6", "4.3", ""), ("4.2.5", "4.4", "4.4"), ("3.13.7", "4.4", "4.2 4.4"),
         ])
     func steps(from: String, to: String, steps: String) throws {
         #expect(try checklist(survey([from]), to: to).steps.map(\.description).joined(separator: " ") == steps)
@@ -50,6 +50,58 @@ struct UpgradeTests {
 
     @Test("a downgrade, and a release that is older than the table, are refused", arguments: ["4.3.6", "3.8.2"])
     func noPath(from: String) { #expect(throws: EndpointError.self) { try checklist(survey([from]), to: "4.2") } }
+
+    @Test("what will block a later step is named with that step", arguments: ["4.3", "4.4"])
+    func laterSteps(goal: String) throws {
+        let broker = try survey(cluster, queues: #"[{"vhost":"/","name":"replies","durable":false}]"#)
+        let list = try checklist(broker, to: goal)
+        #expect(list.items.map(\.words) == ["queue replies in vhost / (before \(goal))"])
+        #expect(list.verdict == "no blocker found for 4.2; 1 to fix before \(goal)")
+        #expect(try checklist(broker, to: "4.2").verdict == "no blocker found")
+    }
+
+    @Test("a deprecated feature that the broker finds in use is listed, unless its uses already are")
+    func deprecatedFeatures() throws {
+        var snapshot = try UpgradeSnapshot(
+            survey(["4.3.6"], queues: #"[{"vhost":"/","name":"replies","durable":false}]"#))
+        snapshot.deprecatedFeatures = try decoded(#"[{"name":"transient_nonexcl_queues"},{"name":"amqp_address_v1"}]"#)
+        let list = try UpgradeChecklist(snapshot, goal: Version(4, 4))
+        #expect(list.found == ["transient-queue replies", "deprecated-feature amqp_address_v1"])
+    }
+
+    private func withExchange(_ type: String, feeding queue: String, on versions: [String]) throws -> BrokerSnapshot {
+        var broker = try survey(versions, queues: #"[{"vhost":"/","name":"\#(queue)","durable":true,"node":"rabbit@0"}]"#)
+        broker.exchanges = try decoded(#"[{"vhost":"/","name":"orders","type":"\#(type)","durable":true}]"#)
+        var binding = BindingInfo(vhost: "/", source: "orders", destination: queue)
+        if type == "x-jms-topic" { binding.arguments = ["rjms_erlang_selector": "true."] }
+        broker.bindings = [binding]
+        return broker
+    }
+
+    /// Measured on RabbitMQ 4.3.6: findings/jms-selector-lost-on-restart.sh.
+    @Test("a selector of a JMS topic exchange is a finding with Khepri, and comes before the advice to enable that")
+    func selectors() throws {
+        func severity(on version: String) throws -> Severity? {
+            let report = AuditReport(try withExchange("x-jms-topic", feeding: "eu", on: [version]))
+            return report.findings.first { $0.rule == .selectorLost }?.severity
+        }
+        #expect(try ["3.13.7", "4.2.5", "4.3.6"].map(severity) == [nil, .warning, .critical])
+        let flags = #"[{"name":"khepri_db","state":"disabled","stability":"stable"}]"#
+        let list = try checklist(withExchange("x-jms-topic", feeding: "eu", on: ["4.1.3"]), to: "4.2", flags: flags)
+        #expect(list.found == ["jms-selector orders", "stable-flag khepri_db (fix)"])
+    }
+
+    @Test(
+        "a single copy is to be converted only if a conversion would accept it",
+        arguments: [
+            ("direct", "mail", "warren messages convert"), ("topic", "mqtt-subscription-7qos1", "mqtt.durable_queue_type"),
+            ("x-modulus-hash", "sharding: orders - rabbit@0 - 0", "Shards are always classic"),
+            ("x-consistent-hash", "mail", "Move its clients to a new quorum queue"),
+        ])
+    func singleCopy(exchangeType: String, queue: String, advice: String) throws {
+        let report = AuditReport(try withExchange(exchangeType, feeding: queue, on: cluster))
+        #expect(report.findings.first { $0.rule == .singleCopy }?.remedy.contains(advice) == true)
+    }
 
     // Seen with RabbitMQ 4.2.5: a node does not join while any policy has ha-mode.
     @Test(

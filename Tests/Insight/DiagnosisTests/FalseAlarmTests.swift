@@ -38,6 +38,17 @@ struct FalseAlarmTests {
         #expect(watch.raised == (messages == 1 ? ["warning connection-churn app"] : []))
     }
 
+    @Test("the messages that two stalled links of one session hold are counted once")
+    func linksOfOneSession() throws {
+        let watch = try Watch(minutes: 3) {
+            $0.queue("events", ready: $0.time, unacked: 40, more: ["message_stats": .null])
+            for name in ["first", "second"] {
+                try $0.link(name, of: "events", credit: 0, delivered: 10, unsettled: 20, linkCount: 2)
+            }
+        }
+        #expect(watch.summary.contains("4 of 4 consumers, which hold 40 messages"))
+    }
+
     @Test("a publisher of another queue that pauses at the same time is not named")
     func innocentPublisher() throws {
         let watch = try Watch(minutes: 8) {

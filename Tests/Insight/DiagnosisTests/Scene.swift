@@ -117,23 +117,27 @@ struct Scene {
             ] + more)
     }
 
-    /// Adds an AMQP 1.0 client with one link that consumes a queue.
+    /// Adds an AMQP 1.0 client with one session, whose links consume a queue.
     mutating func link(
-        _ client: String, of queue: String, credit: Int, delivered: Int, unsettled: Int = 0, connectedAt: Int = 0
+        _ client: String, of queue: String, credit: Int, delivered: Int, unsettled: Int = 0, connectedAt: Int = 0,
+        linkCount: Int = 1
     ) throws {
         connection(client, more: ["protocol": "AMQP 1-0", "connected_at": .integer(connectedAt * 1_000)])
-        consumers.append([
+        let consumer: Fields = [
             "queue": .object(["vhost": "/", "name": .string(queue)]), "consumer_tag": .string(client),
             "ack_required": true,
             "channel_details": .object(["connection_name": .string(client)]),
-        ])
-        let link: Fields = [
-            "handle": 0, "queue_name": .string(queue), "credit": .integer(credit),
-            "delivery_count": .integer(delivered),
         ]
+        consumers += Array(repeating: consumer, count: linkCount)
+        let links = (0..<linkCount).map { handle in
+            JSONValue.object([
+                "handle": .integer(handle), "queue_name": .string(queue), "credit": .integer(credit),
+                "delivery_count": .integer(delivered),
+            ])
+        }
         let session = try SessionInfo(fields: [
             "channel_number": 0, "outgoing_unsettled_deliveries": .integer(unsettled),
-            "outgoing_links": .array([.object(link)]),
+            "outgoing_links": .array(links),
         ])
         readings.append(.links(connection: client, Link.all(in: [session])))
     }

@@ -175,6 +175,23 @@ struct BlindSpotTests {
         #expect(healthy.raised.keys.allSatisfy { $0.kind == .brokerUnreachable })
     }
 
+    @Test(
+        "on RabbitMQ 4.4, no fault of a request makes scheduled messages or STOMP clients an alarm, or hides all trouble",
+        .long, arguments: Handicap.all.filter { $0.fault != .ownObjects })
+    func rabbitMQ44(_ handicap: Handicap) async throws {
+        let healthyQueues = [
+            "scheduled": ["reminders", "reminders.only", "reminders.unattended", "followups", "campaign", "ttl.long"],
+            "stomp": ["chat", "chat.classic", "to-amqp", "from-amqp"],
+        ]
+        for (name, queues) in healthyQueues {
+            let answers = try RecordedAnswers("rabbitmq-4.4/" + name, "rabbitmq-4.4/panels")
+            let replay = try await Replay(wallClock: 1_799_091_984, isCheck: false, handicap.script(answers))
+                .run(until: 130)
+            #expect(replay.raised.values.filter { queues.contains($0.subject.name) }.map(\.sentence) == [])
+            #expect(replay.check().health != .healthy, "\(name)")
+        }
+    }
+
     private func plainCheck() async throws -> Replay {
         try await Replay(wallClock: broker.began) { [broker] in broker.answers.answer(to: $0, at: $1) }.run(
             until: RecordedRabbitMQ.checkEnd)

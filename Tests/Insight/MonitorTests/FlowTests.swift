@@ -81,6 +81,55 @@ import WarrenReports
         #expect(line.delivery == .waiting)
     }
 
+    /// The line of a queue whose samples count nothing, for the last two minutes. The node "b" is down for the last one.
+    private func uncountedLine(depth: (_ stepsSinceFailure: Int) -> Int, traffic: (Int) -> UncountedTraffic) -> FlowLine {
+        let queue = id("events")
+        let failure = ClusterTimeline.Event(at: 540_000, kind: .nodeDown, node: "b", state: .down)
+        let nodes = [ClusterTimeline.Node(name: "a", state: .running), .init(name: "b", state: .down)]
+        var log = ClusterLog()
+        log.merge(ClusterTimeline(now: 600_000, wallClock: 0, nodes: nodes, events: [failure]))
+        var uncounted = UncountedFlows()
+        var flow = QueueFlow(id: queue)
+        for offset in -12..<12 {
+            let step = QueueFlow.index(at: failure.at) + offset
+            uncounted.record([queue: traffic(offset)], at: QueueFlow.start(of: step))
+            var sample = QueueFlow.Sample(published: 0, delivered: 0, finished: 0, depth: depth(offset))
+            uncounted.complete(&sample, of: queue, step: step)
+            flow.samples[step] = sample
+        }
+        log.flows = [flow]
+        return FlowLine(of: queue, in: log, window: FailoverTimeline(log, width: 80).window, judging: 480_000...600_000)
+    }
+
+    @Test("a busy queue of AMQP 1.0 has the rates of its links, and one of MQTT is not measured instead of idle")
+    func otherProtocols() {
+        let linked = uncountedLine { _ in 0 } traffic: { _ in .init(incoming: .measured(2), outgoing: .measured(2)) }
+        #expect(linked.delivery == .moving && Set(linked.finished.compactMap { $0 }) == [2])
+        let session = uncountedLine { _ in 3 } traffic: { _ in .init(incoming: .unknown, outgoing: .unknown) }
+        #expect(session.delivery == .notMeasured && (session.published + session.finished).allSatisfy { $0 == nil })
+    }
+
+    @Test(
+        "a backlog that grows after the only consumer has gone is a pause in any protocol",
+        arguments: [UncountedTraffic.Rate.measured(2), .unknown])
+    func otherProtocolPauses(rate: UncountedTraffic.Rate) {
+        let line = uncountedLine { max(0, $0 + 1) * 10 } traffic: { .init(incoming: rate, outgoing: $0 < 0 ? rate : nil) }
+        #expect(line.pause?.length == 60_000)
+    }
+
+    @Test("the sessions of MQTT clients take one watched row, and a stalled queue of another protocol gets one")
+    func sessionsShareRow() {
+        var queues = (1...12).map { QueueInfo.placed("mqtt-subscription-\($0)qos1", on: ["b"]) }
+        queues.append(.placed("events", on: ["a"]))
+        queues[12].consumers = 1
+        var list = WatchList()
+        list.findAffected(queues, down: [])
+        queues[12].consumers = 0
+        queues[12].messagesReady = 40
+        list.findAffected(queues, down: ["b"])
+        #expect(list.queues.map(\.name) == ["events", "mqtt-subscription-10qos1"])
+    }
+
     @Test("while the standby waits, the time at which it will take over is named")
     func standbyForecast() throws {
         let failedAt = try #require(try log("standby").incidents.first).at

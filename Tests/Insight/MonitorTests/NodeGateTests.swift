@@ -30,7 +30,7 @@ import WarrenReports
     private func gate(
         _ question: NodeGate.Question = .safeToStop, _ others: [QueueInfo] = [], behind: [String: Int] = [:],
         accepting risks: [String] = [], omission: String? = nil, earlierLogEnd: Int? = 9_000,
-        clients: ClosedClients? = nil
+        clients: ClosedClients? = nil, inflows: [DeadLetterInflow] = []
     ) -> NodeGate {
         let replicas = ["a", "b", "c"].map { node in
             var replica = ReplicaStatus(node: node)
@@ -43,7 +43,7 @@ import WarrenReports
         status.earlierLogEnd = earlierLogEnd
         let census = ReplicaCensus(
             queues: [Self.orders] + others, statuses: [status],
-            unverified: [], omission: omission)
+            unverified: [], omission: omission, inflows: inflows)
         return NodeGate(
             question, node: "a", accepting: risks.compactMap(AcceptedRisk.init), state,
             census: Sample(value: census, sampledAt: state.time), clients: Sample(value: clients))
@@ -142,7 +142,7 @@ import WarrenReports
     @Test("an unknown risk or an empty name is refused", arguments: ["", "=", "mail", "deleted-queues="])
     func badRisk(text: String) { #expect(AcceptedRisk(text) == nil) }
 
-    @Test("an auto-delete queue on another node matters only if it holds messages and may lose its last consumer")
+    @Test("an auto-delete queue on another node matters if it holds messages and may lose its last consumer")
     func autoDelete() {
         var feed = QueueInfo.placed("feed", on: ["b"])
         feed.autoDelete = true
@@ -155,6 +155,62 @@ import WarrenReports
         #expect(answer(ClosedClients(consumedElsewhere: [feed.id])) == "a safe to stop: yes")
         feed.messages = 0
         #expect(answer(deleting) == "a safe to stop: yes")
+    }
+
+    @Test("an empty auto-delete queue matters while messages arrive, unless its framework can do without them")
+    func busyAutoDelete() {
+        func lines(_ name: String) -> [String] {
+            var feed = QueueInfo.placed(name, on: ["b"])
+            feed.autoDelete = true
+            feed.messages = 0
+            feed.messageStats = MessageStats()
+            feed.messageStats?.publish = Measured(90, rate: 2)
+            return gate(.safeToStop, [feed], clients: ClosedClients(deletedQueues: [feed.id])).lines
+        }
+        #expect(lines("feed").last?.hasPrefix("  no: feed would be deleted while messages arrive") == true)
+        #expect(lines("celeryev.1c0a") == ["a safe to stop: yes"])
+    }
+
+    @Test("accepting that a queue waits does not accept that its transient messages are lost")
+    func transientMessages() {
+        var mail = QueueInfo.placed("mail", on: ["a"])
+        mail.messageBytes = 900
+        mail.messageBytesPersistent = 400
+        #expect(
+            gate(.safeToStop, [mail], accepting: ["unavailable-queues"]).lines.prefix(2) == [
+                "a safe to stop: no", "  no: the transient messages in mail would be lost (--accept lost-messages)",
+            ])
+        #expect(gate(.safeToStop, [mail], accepting: ["unavailable-queues", "lost-messages=mail"]).isYes)
+        mail.messageBytesPersistent = 900
+        #expect(gate(.safeToStop, [mail], accepting: ["unavailable-queues"]).isYes)
+    }
+
+    @Test(
+        "dead letters for a queue of the node are a loss if they flow, and a note if their route is quiet",
+        arguments: [
+            (true, "no", "  no: dead letters keep arriving in orders.dlq"),
+            (false, "yes", "  note: no dead letters are arriving in orders.dlq"),
+            (nil, "unknown", "  unknown: dead letters for orders.dlq would be lost"),
+        ] as [(Bool?, String, String)])
+    func deadLetters(isFlowing: Bool?, answer: String, line: String) {
+        let target = QueueInfo.placed("orders.dlq", on: ["a"])
+        let neighbour = QueueInfo.placed("mail", on: ["a"])
+        func lines(from source: QueueInfo) -> [String] {
+            let inflow = DeadLetterInflow(target: target.id, sources: [source.id], isFlowing: isFlowing)
+            return gate(.safeToStop, [target, neighbour], accepting: ["unavailable-queues"], inflows: [inflow]).lines
+        }
+        #expect(lines(from: Self.orders)[0] == "a safe to stop: \(answer)")
+        #expect(lines(from: Self.orders).contains { $0.hasPrefix(line) })
+        #expect(!lines(from: neighbour).joined().contains("dead letters"), "a source on the same node stops too")
+    }
+
+    @Test("what happens to stream readers and MQTT publishers on other nodes is a note")
+    func clientsElsewhere() {
+        let queues: [QueueInfo] = [.placed("log", .stream, on: Self.nodes), .placed("mqtt-subscription-7qos1", on: ["a"])]
+        let lines = gate(.safeToStop, queues, accepting: ["unverified-streams", "unavailable-queues"]).lines
+        #expect(lines[0] == "a safe to stop: yes")
+        #expect(lines.contains { $0.hasPrefix("  note: readers of log lose their subscriptions") })
+        #expect(lines.contains { $0.hasPrefix("  note: MQTT 3.1.1 publishers on all nodes get no PUBACK") })
     }
 
     @Test("an alarm on a peer is named, and does not change the answer")

@@ -11,7 +11,7 @@ package struct QueueListing: Sendable {
     private static let queuesPerRequest = 40
     private static let requestsPerRound = 6
     /// The lists that decide what a queue is for, and whether its traffic is counted.
-    private static let supportingLists: [Source] = [.nodes, .exchanges, .bindings, .consumers, .connections]
+    private static let supportingLists: [Source] = [.nodes, .exchanges, .bindings, .connections]
 
     private let endpoint: any Inspecting
     private let vhost: String?
@@ -53,24 +53,30 @@ package struct QueueListing: Sendable {
         return state
     }
 
-    /// One of the ``supportingLists``, or its failure.
+    /// One of the ``supportingLists``. The connections come with the consumers and the links that use them.
     private func readings(of source: Source, on broker: EndpointCapabilities) async -> [Reading] {
+        let list = await reading(of: source, on: broker)
+        guard source == .connections else { return [list] }
+        // Read after the connections, the consumers need no request for the names of their clients.
+        async let consumers = reading(of: .consumers, on: broker)
+        guard case .connections(let connections) = list, broker.has(.sessions) else { return [list, await consumers] }
+        let linked = connections.filter(\.hasSessions).prefix(QueueLinks.maxConnections)
+        let links = await answers(to: linked.map { .links(connection: $0.name) })
+        return [list, await consumers] + links
+    }
+
+    private func reading(of source: Source, on broker: EndpointCapabilities) async -> Reading {
         do throws(EndpointError) {
-            switch source {
-            case .nodes:
-                guard broker.user?.has(.monitoring) != false else { return [] }
-                return [.resources(try await endpoint.nodes().filter { $0.running != false }.map(NodeResources.init))]
-            case .exchanges: return [.exchanges(try await endpoint.everyExchange(vhost: vhost))]
-            case .bindings: return [.bindings(try await endpoint.bindings(.all(vhost: vhost)))]
-            case .consumers: return [.consumers(try await endpoint.consumers(vhost: vhost))]
-            default:
-                let connections = try await endpoint.everyConnection(vhost: vhost)
-                let linked = broker.has(.sessions) ? connections.filter(\.hasSessions) : []
-                let requests = linked.prefix(QueueLinks.maxConnections).map { DetailRequest.links(connection: $0.name) }
-                return [.connections(connections)] + (await answers(to: requests))
+            return switch source {
+            case .nodes where broker.user?.has(.monitoring) == false: .resources([])
+            case .nodes: .resources(try await endpoint.nodes().filter { $0.running != false }.map(NodeResources.init))
+            case .exchanges: .exchanges(try await endpoint.everyExchange(vhost: vhost))
+            case .bindings: .bindings(try await endpoint.bindings(.all(vhost: vhost)))
+            case .consumers: .consumers(try await endpoint.consumers(vhost: vhost))
+            default: .connections(try await endpoint.everyConnection(vhost: vhost))
             }
         } catch {
-            return [.failed(source, reason: error.message)]
+            return .failed(source, reason: error.message)
         }
     }
 
