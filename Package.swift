@@ -263,8 +263,8 @@ let tests: [Target] = [
     test(
         "Client/ManagementClientTests",
         [
-            "ManagementClient", "ManagementModel", "MessagesModel", "Proxy", "TestSupport", "NIOCore", "NIOHTTP1",
-            "NIOPosix", "NIOSSL",
+            "AMQP", "ManagementClient", "ManagementModel", "MessagesModel", "Proxy", "TestSupport", "NIOCore",
+            "NIOHTTP1", "NIOPosix", "NIOSSL",
         ]),
     test(
         "Client/MessagesTests",

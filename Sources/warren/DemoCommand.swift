@@ -58,6 +58,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
         for policy in DemoWorkload.policies { try await services.endpoint.setPolicy(policy) }
         // Show the totals of the demo's publishers and consumers in the cluster's timeline.
         services.countClients { workload.counts }
+        services.beforeEachFault(workload.expectFault)
         settings.amqpAddress = services.amqpDescription
         settings.copiesOwner = broker.identity
         let embeddedBroker = try consoleBroker(for: services, settings: settings, reportingTo: workload)
@@ -99,7 +100,6 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
         var embeddedBroker = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try services.mover(), drills: try services.drills())
-        embeddedBroker.onTimeline = workload.timeline
         embeddedBroker.onPurgeWithCopy = endpoint.onPurge
         embeddedBroker.onConversion = workload.converting
         embeddedBroker.onFrame = workload.frameDrawn

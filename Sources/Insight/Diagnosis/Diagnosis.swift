@@ -111,6 +111,7 @@ package struct Diagnosis: Sendable {
         recovery.update(facts)
         absences = recovery.absences(facts)
         facts.absences = Dictionary(grouping: absences, by: \.queue)
+        facts.unseenReturns = recovery.unseenReturns
         let detections = Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }
         symptoms.update(with: detections, facts)
         if facts.canApply(.messagesDisappear) { balanceMemory.update(facts) }

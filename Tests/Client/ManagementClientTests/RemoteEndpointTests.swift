@@ -1,6 +1,7 @@
 import Foundation
 import Synchronization
 import Testing
+import WarrenAMQP
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessagesModel
@@ -36,6 +37,26 @@ import WarrenTestSupport
         } catch {
             #expect(!error.message.contains(Self.secret))
             return error
+        }
+    }
+
+    @Test("the parts of a plan ask each question once, and again after a change")
+    func sharedReads() async throws {
+        try await withEndpoint({ .json($0.line.hasSuffix("overview") ? Self.rabbit : "[]") }) { endpoint, server in
+            @Sendable func readBindings() async throws(EndpointError) -> Int {
+                try await endpoint.bindings(.all(vhost: "/")).count
+            }
+            func requestCount() -> Int { server.requests.count { $0.line.hasPrefix("GET /api/bindings") } }
+            try await SharedReads.use(SharedReads()) {
+                _ = try await concurrently(readBindings, and: readBindings)
+                _ = try await readBindings()
+                #expect(requestCount() == 1)
+                try await endpoint.deleteExchange(vhost: "/", name: "old", ifUnused: false)
+                _ = try await readBindings()
+                #expect(requestCount() == 2)
+            }
+            _ = try await (readBindings(), readBindings())
+            #expect(requestCount() == 4)
         }
     }
 
@@ -701,6 +722,51 @@ import WarrenTestSupport
                 try await ShovelMover(endpoints: [endpoint]).move(Self.wholeQueue, at: endpoint) { _ in }
             }
             #expect(server.requests.allSatisfy { $0.line.hasPrefix("GET") })
+        }
+    }
+
+    /// ``shovelEnds(_:_:)`` on RabbitMQ 4.4.1, for a user who is no administrator.
+    private static func endsOn44(_ request: ScriptedServer.Request) -> ScriptedServer.Reply {
+        if request.line.hasSuffix("overview") { return .json(rabbit.replacing("3.10.8", with: "4.4.1")) }
+        if request.line.hasSuffix("whoami") { return .json(#"{"name": "ops", "tags": ["policymaker"]}"#) }
+        guard request.line.hasPrefix("PUT") else { return shovelEnds(request) }
+        return .json(#"{"error": "bad_request", "reason": "Validation failed"}"#, status: 400)
+    }
+
+    @Test("a shovel that RabbitMQ 4.4.1 refuses to a policymaker is explained")
+    func shovelNeedsAdministrator() async throws {
+        try await withEndpoint(Self.endsOn44) { endpoint, _ in
+            let error = await failure { () async throws(EndpointError) in
+                try await ShovelMover(endpoints: [endpoint]).move(Self.wholeQueue, at: endpoint) { _ in }
+            }
+            #expect(error?.message.hasPrefix("the move did not begin: since RabbitMQ 4.4.1, only an admin") == true)
+        }
+    }
+
+    @Test("a move mentions once that the release is not tested")
+    func untestedRelease() async throws {
+        try await withEndpoint(Self.endsOn44) { endpoint, _ in
+            let notice = MoveNotice(try await MovePlan.read(Self.wholeQueue, at: endpoint))
+            #expect((notice.warnings + notice.details).count { $0.contains("not been tested") } == 1)
+        }
+    }
+
+    @Test(
+        "a message with a delivery time is no AMQP 1.0 message, and a conversion takes it only when it is due",
+        arguments: [
+            ("x-opt-delivery-time", FieldValue.int64(999_000), nil),
+            ("x-opt-delivery-time", .int64(1_060_000), StayReason.notDue),
+            ("x-opt-delivery-time", .timestamp(1_060), .notDue), ("x-opt-reply-type", .int64(1), .otherProtocol),
+        ])
+    func deliveryTime(header: String, value: FieldValue, expected: StayReason?) async throws {
+        try await withEndpoint(Self.endsOn44) { endpoint, _ in
+            var message = ReadMessage(exchange: "", key: Array("here".utf8), body: [], receivedAt: 1_000_000)
+            message.properties.headers = FieldTable([FieldTable.Pair(name: header, value: value)])
+            var order = Self.wholeQueue
+            order.conversionLeg = .out
+            var router = MoveRouter(try await MovePlan.read(order, at: endpoint))
+            let reason: StayReason? = if case .stays(let reason) = router.decide(message) { reason } else { nil }
+            #expect(reason == expected)
         }
     }
 

@@ -16,8 +16,8 @@ SINGLE_ACTIVE = QUORUM | {"x-single-active-consumer": True}
 
 
 @contextlib.contextmanager
-def running_cluster(nodes=3):
-    with RabbitMQ("4.3", "--nodes", str(nodes), "--long-names") as cluster:
+def running_cluster(nodes=3, *options):
+    with RabbitMQ("4.3", "--nodes", str(nodes), "--long-names", *options) as cluster:
         cluster.command += ["--data", cluster.data]
         cluster.start()
         cluster.urls = list(map(cluster.url, range(nodes)))

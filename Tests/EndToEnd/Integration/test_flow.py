@@ -17,6 +17,8 @@ import pytest
 from applications import QUORUM, SINGLE_ACTIVE, Application, failure, running_cluster
 from brokers import eventually, tethered
 from link import Link
+from other_protocols import AMQP10Application, MQTTApplication, StreamApplication
+from watcher import Watcher
 
 pytestmark = pytest.mark.long
 
@@ -145,6 +147,46 @@ def test_random_incidents_are_reported_as_the_clients_felt_them_and_a_yes_is_saf
                 each.is_running = False
                 cluster.api("DELETE", f"queues/%2F/{each.name}")
     assert not mistakes
+
+
+def test_an_application_of_another_protocol_that_does_not_recover_is_named(binary, other_clients, seed, tmp_path):
+    dice = random.Random(seed)
+    with running_cluster(3, "--plugins", "rabbitmq_stream,rabbitmq_stream_management,rabbitmq_mqtt") as cluster:
+        applications = [kind(cluster, dice) for kind in (StreamApplication, AMQP10Application, MQTTApplication)]
+        with Watcher(binary, tmp_path, *cluster.urls) as watcher:
+            time.sleep(120)
+            assert all(each.works() for each in applications) and watcher.verdict() == "healthy"
+            node = dice.randrange(3)
+            with failure(cluster, "kill", [node]):
+                time.sleep(20)
+            time.sleep(120)
+            series = watcher.metrics().splitlines()
+            for each in applications:
+                problems = [line for line in series if line.startswith("warren_problem{") and f'name="{each.queue}"' in line]
+                gaps = [line for line in series if line.startswith("warren_not_checked") and each.queue in line]
+                print(f"node {node} was killed; {each.queue} {each.clients} works: {each.works()}; {problems + gaps}")
+                alarms = [line for line in problems if 'severity="info"' not in line]
+                assert not alarms if each.works() else problems or gaps
+        risks = "unverified-streams=clicks", "unavailable-queues=mqtt-*", "lost-messages=mqtt-*"
+        for node in range(3):
+            answer = gate(cluster, node, *(f"--accept={risk}" for risk in risks), "--wait", "120")
+            assert answer.startswith("yes"), answer
+        for each in applications:
+            each.is_running = False
+
+
+def test_accepting_that_a_queue_waits_does_not_accept_the_loss_of_its_dead_letters():
+    with running_cluster() as cluster, contextlib.closing(cluster.client(0)) as client:
+        client.declare("failed")
+        client.declare("orders", QUORUM | {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed", "x-message-ttl": 0})
+        waiting = "--accept", "unavailable-queues"
+        assert re.match(r"yes\n.*note: no dead letters are arriving in failed", gate(cluster, 0, *waiting), re.S)
+        client.confirms()
+        for _ in range(40):
+            client.publish_and_wait("orders", b"order")
+            time.sleep(1)
+        assert "no: dead letters keep arriving in failed" in gate(cluster, 0, *waiting)
+        assert gate(cluster, 0, *waiting, "--accept", "lost-messages=failed").startswith("yes")
 
 
 def test_a_standby_consumer_that_waits_for_a_killed_node_is_reported_with_the_setting(tmp_path):

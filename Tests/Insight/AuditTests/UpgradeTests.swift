@@ -120,7 +120,8 @@ struct UpgradeTests {
             list.items[2].command(at: "")
                 == #"rabbitmqctl set_policy --vhost / --priority 0 --apply-to all old '^it'\''s$' '{"max-length":5}'"#)
         #expect(try checklist(survey(["3.13.7"], queues: queues, policies: policies), to: "4.2").severity == .note)
-        #expect(try checklist(survey(["3.12.14"], queues: queues, policies: policies), to: "4.2").items.isEmpty)
+        let earlier = try checklist(survey(["3.12.14"], queues: queues, policies: policies), to: "4.2")
+        #expect(Set(earlier.items.map(\.laterStep)) == [Version(4, 2)])
     }
 
     @Test("an unfinished conversion comes first, and no policy of its vhost may lose ha-mode until it is over")
@@ -243,7 +244,7 @@ struct UpgradeTests {
         let queues =
             #"[{"vhost":"/","name":"a","durable":false},{"vhost":"/","name":"b","durable":false,"exclusive":true}]"#
         #expect(try checklist(survey(["4.2.5"], queues: queues), to: "4.3").found == ["transient-queue a"])
-        #expect(try checklist(survey(cluster, queues: queues), to: "4.3").items.isEmpty)
+        #expect(try checklist(survey(cluster, queues: queues), to: "4.2").items.isEmpty)
     }
 
     // Seen with RabbitMQ 4.3.6, which refuses such a binding with 406; 4.2.5 accepts it.

@@ -181,6 +181,22 @@ struct RecoveryTests {
         #expect(recovers || watch.summary.hasPrefix("nothing has been published to it since mq-2 went down"))
     }
 
+    @Test("for an hour after a failure, it is not checked whether MQTT publishers are back")
+    func uncountedPublishers() throws {
+        func fill(_ scene: inout Scene) {
+            scene.idleJobs(hasWorker: true)
+            scene.exchange("amq.topic", "topic", to: ["jobs"])
+            scene.connection("sensor", more: ["protocol": "MQTT 3.1.1", "node": "mq-3"])
+        }
+        var watch = try Watch(minutes: 3) { $0.cluster(); fill(&$0) }
+        #expect(!watch.verdict.notChecked.contains(.returnUnseen([jobs])))
+        try watch.pass(20) { $0.cluster(down: "mq-3"); fill(&$0) }
+        try watch.pass(300) { $0.cluster(); $0.idleJobs(hasWorker: true) }
+        #expect(watch.verdict.notChecked.contains(.returnUnseen([jobs])))
+        try watch.pass(3_400) { $0.cluster(); $0.idleJobs(hasWorker: true) }
+        #expect(!watch.verdict.notChecked.contains(.returnUnseen([jobs])))
+    }
+
     @Test("only a node that the queue or its worker used is blamed", arguments: ["mq-1", "mq-2", "mq-3"])
     func concernedNodes(node: String) throws {
         var watch = try idleCluster()

@@ -70,7 +70,7 @@ struct RabbitMQ44Tests {
         let replay = try await replay("stomp", until: 245)
         let found = kinds(in: replay)
         #expect(everAccused(in: replay) == ["tickets", "tickets.classic", "unread", "capped", "capped.classic"])
-        #expect(found["tickets"] == [.stuckConsumer] && found["tickets.classic"] == [.stuckConsumer])
+        for name in ["tickets", "tickets.classic"] { #expect(found[name] == [.stuckConsumer]) }
         #expect(found["capped"]?.contains(.queueFull) == true && found["unread"] == [.noConsumer])
 
         let log = replay.state.problems

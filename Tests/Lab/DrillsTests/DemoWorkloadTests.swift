@@ -110,14 +110,13 @@ struct DemoWorkloadTests {
         #expect(counts.lost == 0 && counts.duplicated == 0, "\(counts)")
     }
 
-    @Test("the publishers send every 10 ms only once the timeline was shown, and go on so under the next dialog")
-    func beat() {
+    @Test("the publishers send every 10 ms only around a fault")
+    func beat() async {
         let beat = DemoBeat()
-        let intervals = [false, true, false].map { isWatched in
-            beat.set(isWatched: isWatched)
-            return beat.interval
-        }
-        #expect(intervals == [.milliseconds(200), .milliseconds(10), .milliseconds(10)])
+        var intervals = [beat.interval]
+        await beat.quicken()
+        intervals.append(beat.interval)
+        #expect(intervals == [.milliseconds(200), .milliseconds(10)])
     }
 
     @Test("the traffic slows down while the console's frames are slow, and nothing is lost")

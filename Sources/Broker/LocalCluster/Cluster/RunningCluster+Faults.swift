@@ -25,6 +25,8 @@ extension RunningCluster: FaultInjecting {
     /// returns once the node has read its directory. Clients can connect only later, when the timeline shows
     /// `nodeServing`.
     package func inject(_ fault: Fault) async throws(EndpointError) {
+        let prepare = prepareForFault.withLock { $0 }
+        await prepare?()
         await changeLock.acquire()
         defer { changeLock.release() }
         switch fault {

@@ -40,6 +40,8 @@ package final class RunningCluster: Sendable {
     private let trouble: @Sendable (String) -> Void
     /// Returns the message totals of Warren's own publishers and consumers, for the timeline. Set by `countClients`.
     let clients = Mutex<(@Sendable () -> ClusterTimeline.Clients)?>(nil)
+    /// Awaited before each fault is injected.
+    let prepareForFault = Mutex<(@Sendable () async -> Void)?>(nil)
     /// Serializes changes to the watched queues, so that all nodes watch the same ones.
     let watchLock = AsyncLock()
     /// For each watched queue, the time since which all nodes have been recording its confirms.

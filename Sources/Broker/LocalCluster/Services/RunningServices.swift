@@ -129,6 +129,12 @@ package struct RunningServices: Sendable {
         cluster.countClients(counts)
     }
 
+    /// Makes a cluster wait for `prepare` before it injects a fault. A single node has no faults.
+    package func beforeEachFault(_ prepare: @escaping @Sendable () async -> Void) {
+        guard case .cluster(let cluster, _) = brokers else { return }
+        cluster.prepareForFault.withLock { $0 = prepare }
+    }
+
     /// Stops everything: the metrics listeners, then the management API, and the brokers last.
     package func stop() async throws {
         for listener in metrics { await listener.stop() }

@@ -22,8 +22,6 @@ package struct ConsoleBroker: Sendable {
     package var probe: (any ConfirmProbing)?
     /// Runs drills on this broker. These drills do not crash nodes.
     package var drills: (any DrillRunning)?
-    /// Reports whether the cluster's timeline is on the screen. It is called whenever the data to poll changes.
-    package var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
     /// Called after each frame, with the time that it took to draw.
     package var onFrame: (@Sendable (Duration) -> Void)?
     /// Called after a purge that kept a safety copy. Such a purge consumes the messages, so the broker cannot tell that

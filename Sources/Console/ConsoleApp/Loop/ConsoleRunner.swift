@@ -162,11 +162,9 @@ struct Session {
     /// Carries out an effect. Slow work runs in a task, which posts its result to the mailbox.
     mutating func run(_ effect: Effect, _ state: inout ConsoleState) {
         // Three monitor commands have a second effect. A refresh also refreshes the workers. A request for a page of
-        // queues postpones drawing until the page arrives. A change of the visible data tells the demo whether the
-        // timeline is shown.
+        // queues postpones drawing until the page arrives.
         if effect == .monitor(.refresh) { workers.refresh() }
         if case .monitor(.list) = effect { awaitsPage = true }
-        if case .monitor(.show(let resources)) = effect { broker.onTimeline?(resources.contains(.timeline)) }
         switch effect {
         case .monitor(let command): client.send(command)
         case .reread(let ticket, let consoleOrder):

@@ -23,6 +23,8 @@ final class Facts {
     let findsCauses: Bool
     /// What has not returned to each queue since a disruption. It is set before the rules are applied.
     var absences: [QueueID: [Absence]] = [:]
+    /// See ``RecoveryWatch/unseenReturns``. It is set with ``absences``.
+    var unseenReturns: [QueueID] = []
     private let open: [Problem.Key: Problem]
     private var cachedQueues: [QueueID: QueueFacts] = [:]
 

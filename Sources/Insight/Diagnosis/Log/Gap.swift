@@ -73,6 +73,8 @@ package enum Gap: Hashable, Sendable, Codable {
     case progressUnseen([QueueID])
     /// These queues have scheduled messages and a TTL or an expiry, and the broker does not say when they are due.
     case dueTimesUnknown([QueueID])
+    /// A node has failed, and the broker does not count the publishers of these queues, such as MQTT clients.
+    case returnUnseen([QueueID])
     /// These patterns of wait limits match no queue.
     case unusedLimits([String])
     /// These objects look suspicious, and were not observed for long enough to tell whether they have a problem.
@@ -162,6 +164,7 @@ package enum Gap: Hashable, Sendable, Codable {
             "the wait limit of \(ids.map(\.name).listed)"
         case .progressUnseen(let ids): "the progress of \(ids.map(\.name).listed)"
         case .dueTimesUnknown(let ids): "whether the scheduled messages of \(ids.map(\.name).listed) expire"
+        case .returnUnseen(let ids): "whether the publishers of \(ids.map(\.name).listed) are back"
         case .healthUnread: "whether the nodes accept new clients"
         case .unusedLimits(let patterns): "the wait limit for \(patterns.listed)"
         case .visitorsUnknown: "short-lived connections"
@@ -219,6 +222,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .waitUnproven: "the queue has not been empty in that time, so an old message may be among the newer ones"
         case .progressUnseen: "messages wait, none has been finished yet, and the broker keeps no history"
         case .dueTimesUnknown: "the broker does not report when they are due"
+        case .returnUnseen: "a node has failed, and the broker does not count their messages"
         case .healthUnread: "the health checks are not complete"
         case .unusedLimits: "no queue has such a name"
         case .visitorsUnknown: "the broker counts them, but does not show whose they are"
@@ -252,6 +256,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .jobMayHang(let ids): return ids.narrowed(to: vhost).map(Gap.jobMayHang)
         case .progressUnseen(let ids): return ids.narrowed(to: vhost).map(Gap.progressUnseen)
         case .dueTimesUnknown(let ids): return ids.narrowed(to: vhost).map(Gap.dueTimesUnknown)
+        case .returnUnseen(let ids): return ids.narrowed(to: vhost).map(Gap.returnUnseen)
         case .publishesUnaccounted: return self
         case .healthUnread: return self
         case .otherVhosts: return nil
@@ -414,6 +419,7 @@ package enum Gap: Hashable, Sendable, Codable {
         }
         let undatedQueues = facts.queues.filter(\.mayExpireBeforeUnknownTime).map(\.id)
         if !undatedQueues.isEmpty { gaps.append(.dueTimesUnknown(undatedQueues)) }
+        if !facts.unseenReturns.isEmpty { gaps.append(.returnUnseen(facts.unseenReturns)) }
         let shovels = observed.shovels.filter(\.value.hidesItsTarget).keys.sorted()
         if !shovels.isEmpty { gaps.append(.shovelTargetsUnknown(shovels)) }
         if let gap = MissingExchange.gap(facts) { gaps.append(gap) }

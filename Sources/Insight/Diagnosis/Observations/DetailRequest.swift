@@ -67,10 +67,14 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     /// The minimum time between two requests about one client. More frequent requests would return the same data.
     private static let lookSpacing: Seconds = 2.5
+    /// The time between two requests about a user whose short-lived connections have been reported.
+    private static let judgedLookSpacing: Seconds = 7.5
     /// How many readings of a user's connections it takes to show whether any of them are short-lived.
     private static let minLooks = 3
     /// How many readings it takes to show whether a user opens short-lived connections regularly.
     private static let decisiveLooks = 6
+    /// The increase in new connections per second that is a reason to ask about the users who had opened none.
+    private static let minRiseInOpenings = 0.1
     /// At most this many requests about clients and nodes that are not urgent are sent at a time.
     private static let maxFollowedClients = 50
     /// On a broker with too many queues to list them with statistics, a queue that has a problem and changing counts is
@@ -361,13 +365,18 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     }
 
     /// Requests for each user's connections, to find short-lived ones. There are none unless connections are being
-    /// opened. A user is asked about more often while it opens new connections, or until there are enough readings to
-    /// judge it.
+    /// opened. A user is asked about often until there are enough readings to judge it, and while it opens new
+    /// connections. The others are asked about again when the broker counts more new connections than before.
     private static func userQuestions(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
         let brokerReportsOpenings = (observed.overview?.connectionsCreated?.rate ?? 0) > 0
         let hasRepeatedOpenings = observed.connectionsCreated.change(over: facts.periods.recent) > 1
         guard brokerReportsOpenings || hasRepeatedOpenings else { return [] }
+        let openings = observed.connectionsCreated
+        let rise = openings.rate(over: facts.periods.recent) - openings.rate(over: facts.periods.long)
+        // Longer than this, and two readings could not be compared.
+        let longestPause = min(facts.periods.trend, Timeline<Int>.maxGap) - facts.periods.recent
+        let quietPause = rise >= minRiseInOpenings ? facts.periods.recent : max(longestPause, facts.periods.recent)
         let users = Set(observed.connections.values.compactMap(\.info.user?.exact)).union(observed.turnover.keys)
         return users.sorted().map { user in
             let request = DetailRequest.userConnections(user.wrappedValue)
@@ -378,7 +387,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             let requiredLooks = isActive ? decisiveLooks : minLooks
             // A user who already has the problem has been judged, however few readings there are.
             let isUndecided = !hasChurnProblem && turnover.looks.count < requiredLooks
-            let pause = isActive || isUndecided ? lookSpacing : facts.periods.recent
+            let activePause = hasChurnProblem ? facts.scaled(judgedLookSpacing) : lookSpacing
+            let pause = isActive || isUndecided ? activePause : quietPause
             return ClientQuestion(request: request, isUrgent: isUndecided, dueAt: turnover.lookedAt + pause)
         }
     }

@@ -24,6 +24,9 @@ package struct ObservedChange: Hashable, Sendable, Codable {
     /// The vhost that a line about this change must name; nil for the default vhost, and for a change of a vhost itself.
     package var vhostToName: String? { [.broker, .vhost].contains(kind) || vhost == "/" ? nil : vhost }
 
+    /// Whether something that was declared has changed, and not only what clients do with it.
+    package var isOfDefinition: Bool { kind != .consumers && kind != .backlog }
+
     /// Whether only an earlier run has seen the earlier state, so that it has changed at any time since.
     package var wasUnwatched: Bool { notBefore < 0 }
 

@@ -25,6 +25,8 @@ struct RecoveryWatch: Sendable {
     private static let deletedLifetime: Seconds = 3_600
     /// The longest time that a node is assumed to take from its start until it accepts clients.
     private static let bootTime: Seconds = 60
+    /// How long after the failure of a node the queues with uncounted publishers are named.
+    private static let doubtLifetime: Seconds = 3_600
 
     private(set) var memory = RecoveryMemory()
     /// When the cluster that the memory is about took the place of another; nil if it has not.
@@ -35,6 +37,8 @@ struct RecoveryWatch: Sendable {
     private var readAt: [Source: Seconds] = [:]
     /// When the uptime of any node was last read.
     private var uptimesReadAt: Seconds?
+    /// The queues whose publishers the broker did not count when a node failed, and when that was.
+    private var uncountedAtFailure: [QueueID: Seconds] = [:]
 
     init() {}
 
@@ -53,6 +57,9 @@ struct RecoveryWatch: Sendable {
         }
         let hasCurrentLists = facts.has(.queues) && observed.contactFailure == nil
         guard hasCurrentLists, facts.canApply(.notRecovered), !observed.awaitsFirstReading(of: .nodes) else { return }
+        uncountedAtFailure = uncountedAtFailure.filter { id, failedAt in
+            facts.now - failedAt < Self.doubtLifetime && facts.queue(id) != nil
+        }
         noteNodeFailures(facts)
         noteRestarts(facts)
         addQueues(facts)
@@ -81,6 +88,9 @@ struct RecoveryWatch: Sendable {
         }
         return absences.sorted { ($0.queue, $0.kind.rawValue) < ($1.queue, $1.kind.rawValue) }
     }
+
+    /// The queues of which it cannot be known whether their publishers have returned after the failure of a node.
+    var unseenReturns: [QueueID] { uncountedAtFailure.keys.sorted() }
 
     // MARK: Queues
 
@@ -175,7 +185,7 @@ struct RecoveryWatch: Sendable {
             // The states of the nodes are reported only when they change, so the queues tell when all was well.
             var failure = disruption(.nodeFailure(node.name), seenIn: .queues, facts)
             failure.began = min(failure.began, node.since ?? .infinity)
-            disruptUsers(of: node.name, by: failure)
+            disruptUsers(of: node.name, by: failure, facts)
         }
     }
 
@@ -187,11 +197,17 @@ struct RecoveryWatch: Sendable {
         guard let uptimesReadAt else { return }
         for (name, lifetime) in lifetimes.sorted(by: { $0.key < $1.key }) where lifetime.lowerBound > uptimesReadAt {
             let readyAt = min(facts.now, lifetime.lowerBound + Self.bootTime)
-            disruptUsers(of: name, by: Disruption(event: .nodeFailure(name), began: uptimesReadAt, ended: readyAt))
+            let failure = Disruption(event: .nodeFailure(name), began: uptimesReadAt, ended: readyAt)
+            disruptUsers(of: name, by: failure, facts)
         }
     }
 
-    private mutating func disruptUsers(of node: String, by failure: Disruption) {
+    private mutating func disruptUsers(of node: String, by failure: Disruption, _ facts: Facts) {
+        for (id, traffic) in facts.uncounted where traffic.incoming == .unknown {
+            // A stream's length shows its traffic, and dead letters have no publisher.
+            let hasHiddenPublishers = facts.queue(id)?.record.type != .stream && facts.deadLetterSources[id] == nil
+            if hasHiddenPublishers { uncountedAtFailure[id] = facts.now }
+        }
         for index in memory.queues.values.indices {
             memory.queues.values[index].disrupt(by: failure) { $0.nodes.contains(node) }
         }

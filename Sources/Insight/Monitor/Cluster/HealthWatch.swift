@@ -7,7 +7,7 @@ import WarrenManagementModel
 /// therefore counts only if it is found twice, and a list from between those times shows the node as running.
 struct HealthWatch: Sendable {
     /// The time between two questions. `alert` applies while the last answer was not all good.
-    private static let intervals = (calm: Duration.seconds(10), alert: Duration.seconds(3))
+    private static let intervals = (calm: Duration.seconds(20), alert: Duration.seconds(3))
 
     private var askedAt: Duration?
     private var isAsking = false

@@ -183,7 +183,10 @@ struct Demand: Equatable, Sendable {
         let slowPace = Pace(interval: listPace(broker).interval)
         switch resource {
         case .overview, .nodes: return visible.contains(resource) ? statisticsPace : slowPace
-        case .queue: return opened == nil ? slowPace : statisticsPace
+        case .queue where opened != nil: return statisticsPace
+        // The overview shows only those figures of the selected queue that the list of queues has too.
+        case .queue where visible.contains(.overview): return Pace(interval: PollingLimits.maxInterval)
+        case .queue: return slowPace
         case .vhosts, .faults: return statisticsPace
         case .detail: return opened?.needsList == true ? listPace(broker) : statisticsPace
         case .queues where broker.counting == .management:
@@ -198,7 +201,7 @@ struct Demand: Equatable, Sendable {
         case .declared(let key):
             // `minInterval` applies to the embedded broker too, because the list is just as slow to compute there.
             var pace = listPace(broker)
-            pace.interval = max(pace.interval, key.minInterval)
+            pace.interval = max(pace.interval, broker.hasNewDefinitions ? key.minInterval : key.settledInterval)
             return pace
         case .timeline:
             // The timeline is watched live, so it ignores the refresh interval.
@@ -259,4 +262,6 @@ struct Circumstances: Equatable, Sendable {
     var countsMessages = false
     /// Whether a cluster is monitored for long, so that its traffic must be known before a node takes its counts with it.
     var awaitsFailover = false
+    /// Whether a queue, an exchange, a binding or a policy has changed in the last minute.
+    var hasNewDefinitions = false
 }

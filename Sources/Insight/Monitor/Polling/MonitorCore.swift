@@ -314,7 +314,8 @@ struct MonitorCore: Sendable {
             counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions,
             isSmall: store.isSmallBroker, awaitsFirstVerdict: survey?.awaitsFirstVerdict(at: now) == true,
             countsMessages: store.state.overview.value?.countsMessages == true,
-            awaitsFailover: survey?.isEarly(at: now) == false && store.state.cluster.nodes.count > 1)
+            awaitsFailover: survey?.isEarly(at: now) == false && store.state.cluster.nodes.count > 1,
+            hasNewDefinitions: survey?.hasNewDefinitions(at: now) == true)
         let newBasis = Basis(
             demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true,
             listsInDoubt: survey?.listsInDoubt ?? [])

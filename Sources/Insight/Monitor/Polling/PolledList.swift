@@ -18,6 +18,7 @@ package struct PolledList<Value: Sendable>: Sendable {
     ///   - name: Lists that are due together are requested in the order of their names.
     ///   - isSupported: Whether an endpoint has this list. Otherwise the list is never requested.
     ///   - minInterval: For a list that is expensive for the broker and rarely changes. A manual refresh does not wait.
+    ///   - settledInterval: Replaces `minInterval` while the broker's definitions do not change.
     ///   - needsSmallBroker: For a list that reads the whole broker although the user has not asked for it. It is
     ///     requested only once the broker is known to be small.
     ///   - rowCount: The size of an answer, for ``MonitorState/rowCount``.
@@ -26,7 +27,7 @@ package struct PolledList<Value: Sendable>: Sendable {
     ///     the history.
     package init(
         _ name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool = { _ in true },
-        minInterval: Duration = .zero, needsSmallBroker: Bool = false,
+        minInterval: Duration = .zero, settledInterval: Duration? = nil, needsSmallBroker: Bool = false,
         rowCount: @escaping @Sendable (Value) -> Int = { _ in 0 },
         fetch: @escaping @Sendable (any Inspecting, _ vhost: String?) async throws(EndpointError) -> Value,
         receive: @escaping @Sendable (inout Value, _ previous: Value?, inout History, _ now: Duration) -> Void = {
@@ -36,7 +37,8 @@ package struct PolledList<Value: Sendable>: Sendable {
         // The key hides the type of the answer from the monitor. So a fetch does not return the answer itself, but a
         // closure that stores it in the state.
         key = ListKey(
-            name: name, isSupported: isSupported, minInterval: minInterval, needsSmallBroker: needsSmallBroker
+            name: name, isSupported: isSupported, minInterval: minInterval,
+            settledInterval: settledInterval ?? minInterval, needsSmallBroker: needsSmallBroker
         ) {
             key, endpoint, vhost throws(EndpointError) in
             let answer = try await fetch(endpoint, vhost)
@@ -61,16 +63,18 @@ package final class ListKey: Hashable, Sendable {
     let name: String
     let isSupported: @Sendable (EndpointCapabilities) -> Bool
     let minInterval: Duration
+    let settledInterval: Duration
     let needsSmallBroker: Bool
     let fetch: Fetch
 
     fileprivate init(
         name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool, minInterval: Duration,
-        needsSmallBroker: Bool, fetch: @escaping Fetch
+        settledInterval: Duration, needsSmallBroker: Bool, fetch: @escaping Fetch
     ) {
         self.name = name
         self.isSupported = isSupported
         self.minInterval = minInterval
+        self.settledInterval = settledInterval
         self.needsSmallBroker = needsSmallBroker
         self.fetch = fetch
     }

@@ -90,6 +90,12 @@ struct Survey: Sendable {
     /// See ``Circumstances/awaitsFirstVerdict``.
     func awaitsFirstVerdict(at now: Duration) -> Bool { !diagnosis.log.hasLooked && now < Self.firstVerdictTime }
 
+    /// See ``Circumstances/hasNewDefinitions``.
+    func hasNewDefinitions(at now: Duration) -> Bool {
+        guard let change = diagnosis.log.changes.last(where: \.isOfDefinition) else { return false }
+        return now - .seconds(change.seenAt) < PollingLimits.maxInterval
+    }
+
     /// The lists that a rule of the diagnosis must see again before it can decide.
     var listsInDoubt: Set<Source> { diagnosis.listsInDoubt }
 

@@ -5,21 +5,16 @@ internal import Synchronization
 final class DemoBeat: Sendable {
     /// The usual interval between two rounds of publishes.
     static let calm: Duration = .milliseconds(200)
-    /// The interval while the console shows the timeline of confirms. The timeline counts confirms per 10 ms, so a
-    /// longer interval would leave gaps in it.
+    /// The interval around a fault. The timeline counts confirms per 10 ms, so a longer interval would leave gaps in it.
     private static let quick: Duration = .milliseconds(10)
-    /// How long the `quick` interval stays in use after the timeline is hidden. This gives the user time to confirm the
-    /// dialog that injects a fault.
-    private static let quickLinger: Duration = .seconds(20)
+    /// How long the `quick` interval is in use before a fault, and after it.
+    private static let quickTimes = (before: Duration.milliseconds(700), after: Duration.seconds(20))
 
-    private let state = Mutex((isWatched: false, quickUntil: ContinuousClock.now))
+    private let quickUntil = Mutex(ContinuousClock.now)
     private let throttle = Mutex(DemoThrottle())
 
-    /// The current time between two beats. It is short while the timeline is shown, and grows under overload.
-    var interval: Duration {
-        let isQuick = state.withLock { $0.isWatched || .now < $0.quickUntil }
-        return (isQuick ? Self.quick : Self.calm) * slowdown
-    }
+    /// The current time between two beats. It is short around a fault, and grows under overload.
+    var interval: Duration { (quickUntil.withLock { .now < $0 } ? Self.quick : Self.calm) * slowdown }
 
     /// The factor by which the interval is stretched on an overloaded machine. The number of messages per beat stays
     /// the same, so the rate drops by this factor.
@@ -33,13 +28,10 @@ final class DemoBeat: Sendable {
         while (try? await Task.sleep(for: DemoThrottle.period)) != nil { throttle.withLock { $0.endPeriod() } }
     }
 
-    /// Records whether the timeline of confirms is on the screen. The `quick` interval is used while it is, and for
-    /// `quickLinger` afterwards.
-    func set(isWatched: Bool) {
-        state.withLock { state in
-            let wasWatched = state.isWatched
-            if wasWatched { state.quickUntil = .now + Self.quickLinger }
-            state.isWatched = isWatched
-        }
+    /// Switches to the `quick` interval, and returns when the fault may come.
+    func quicken() async {
+        let wasQuick = quickUntil.withLock { .now < exchange(&$0, with: .now + Self.quickTimes.after) }
+        // A task that is cancelled need not wait.
+        if !wasQuick { try? await Task.sleep(for: Self.quickTimes.before) }
     }
 }

@@ -67,9 +67,9 @@ package struct DemoWorkload: Sendable {
         repairs.setConvertingQueue(isRunning ? flow.queue : nil)
     }
 
-    /// Reports whether the timeline of confirms is on the screen. While it is, the publishers send smaller batches
-    /// every 10 ms instead of every 200 ms, at the same overall rate.
-    package func timeline(isShown: Bool) { beat.set(isWatched: isShown) }
+    /// Prepares for a fault, which takes up to 0.7 s. For the next 20 s the publishers send smaller batches every 10 ms
+    /// instead of every 200 ms, at the same overall rate, so that the timeline shows exactly when confirms pause.
+    package func expectFault() async { await beat.quicken() }
 
     /// Reports how long the console took to draw a frame. The traffic slows down while frames or confirms are slow.
     package func frameDrawn(in duration: Duration) { beat.record(.frame, duration) }

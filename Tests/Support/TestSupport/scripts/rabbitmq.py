@@ -150,7 +150,7 @@ class Node:
         self.folder = folder
         self.amqp_port = amqp_port
         self.http_port = http_port
-        self.dist_port, self.stream_port, self.prometheus_port = free_ports(3)
+        self.dist_port, self.stream_port, self.mqtt_port, self.prometheus_port = free_ports(4)
         self.plugins = ["rabbitmq_management", *plugins]
         self.config = []
         self.process = None
@@ -210,6 +210,8 @@ class Node:
             file.writelines(f"{line}\n" for line in self.config if line not in advanced)
             if "rabbitmq_stream" in self.plugins:
                 file.write(f"stream.listeners.tcp.local = 127.0.0.1:{self.stream_port}\n")
+            if "rabbitmq_mqtt" in self.plugins:
+                file.write(f"mqtt.listeners.tcp.local = 127.0.0.1:{self.mqtt_port}\n")
             if "rabbitmq_prometheus" in self.plugins:
                 file.write(f"prometheus.tcp.ip = 127.0.0.1\nprometheus.tcp.port = {self.prometheus_port}\n")
             if peers:

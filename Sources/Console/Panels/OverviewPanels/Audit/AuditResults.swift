@@ -45,7 +45,7 @@ struct AuditResults: Sendable {
 
     /// The number of critical findings, for the overview.
     static let risks = PolledList<Int>(
-        "audit risks", minInterval: .seconds(30), needsSmallBroker: true,
+        "audit risks", minInterval: .seconds(30), settledInterval: .seconds(300), needsSmallBroker: true,
         fetch: { endpoint, vhost throws(EndpointError) in
             AuditReport(try await BrokerSnapshot.read(endpoint, vhost: vhost)).criticalCount
         })
