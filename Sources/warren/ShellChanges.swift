@@ -72,8 +72,10 @@ struct ShellChanges: Sendable {
 
     /// `unlock` has the values of `--unlock`.
     /// - Throws: If the broker is locked and this is no dry run, so that no question is asked in vain.
-    init(at endpoint: RemoteEndpoint, of target: RemoteTarget, unlock: [String], isDryRun: Bool = false, sharing reads: SharedReads? = nil) throws(Failure)
-    {
+    init(
+        at endpoint: RemoteEndpoint, of target: RemoteTarget, unlock: [String], isDryRun: Bool = false,
+        sharing reads: SharedReads? = nil
+    ) throws(Failure) {
         self.reads = reads
         if !isDryRun { try target.checkAllowed(unlock: unlock) }
         mover = target.mover
@@ -138,7 +140,9 @@ struct ShellChanges: Sendable {
     /// the user is asked again. `isCurrent` says that no question came between reading the plan and this call.
     /// `isFirst` says that no other change has either.
     /// - Throws: If the user then declines.
-    func carryOut(_ plan: Plan, isCurrent: Bool, isFirst: Bool = false) async throws(Failure) -> Result<OrderResult, EndpointError> {
+    func carryOut(_ plan: Plan, isCurrent: Bool, isFirst: Bool = false) async throws(Failure) -> Result<
+        OrderResult, EndpointError
+    > {
         // SIGXFSZ would kill the process when a file exceeds the size limit. If it is ignored, the write fails instead,
         // as on a full disk.
         signal(SIGXFSZ, SIG_IGN)

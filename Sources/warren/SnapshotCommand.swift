@@ -136,7 +136,8 @@ extension EndpointOptions {
         }
     }
 
-    private static func snapshotSettings(for target: RemoteTarget, _ display: DisplayOptions) throws -> ConsoleSettings {
+    private static func snapshotSettings(for target: RemoteTarget, _ display: DisplayOptions) throws -> ConsoleSettings
+    {
         var settings = try display.settings()
         settings.context = target.context.map(ContextLabel.init)
         settings.diagnosis.isHurried = true

@@ -147,7 +147,8 @@ package struct MoveNotice: Hashable, Sendable {
         for (hazard, queues) in queuesByHazard {
             let isOfBroker = if case .unknownRelease = hazard { true } else { false }
             let otherQueues =
-                queues.count > 1 && !isOfBroker ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
+                queues.count > 1 && !isOfBroker
+                ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
             warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
             warnsOfTarget = true
             // After a copy or a restore the original still exists, so only a move needs a safety copy.

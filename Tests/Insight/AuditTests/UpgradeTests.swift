@@ -70,7 +70,8 @@ struct UpgradeTests {
     }
 
     private func withExchange(_ type: String, feeding queue: String, on versions: [String]) throws -> BrokerSnapshot {
-        var broker = try survey(versions, queues: #"[{"vhost":"/","name":"\#(queue)","durable":true,"node":"rabbit@0"}]"#)
+        var broker = try survey(
+            versions, queues: #"[{"vhost":"/","name":"\#(queue)","durable":true,"node":"rabbit@0"}]"#)
         broker.exchanges = try decoded(#"[{"vhost":"/","name":"orders","type":"\#(type)","durable":true}]"#)
         var binding = BindingInfo(vhost: "/", source: "orders", destination: queue)
         if type == "x-jms-topic" { binding.arguments = ["rjms_erlang_selector": "true."] }
@@ -94,7 +95,8 @@ struct UpgradeTests {
     @Test(
         "a single copy is to be converted only if a conversion would accept it",
         arguments: [
-            ("direct", "mail", "warren messages convert"), ("topic", "mqtt-subscription-7qos1", "mqtt.durable_queue_type"),
+            ("direct", "mail", "warren messages convert"),
+            ("topic", "mqtt-subscription-7qos1", "mqtt.durable_queue_type"),
             ("x-modulus-hash", "sharding: orders - rabbit@0 - 0", "Shards are always classic"),
             ("x-consistent-hash", "mail", "Move its clients to a new quorum queue"),
         ])

@@ -188,12 +188,20 @@ struct RecoveryTests {
             scene.exchange("amq.topic", "topic", to: ["jobs"])
             scene.connection("sensor", more: ["protocol": "MQTT 3.1.1", "node": "mq-3"])
         }
-        var watch = try Watch(minutes: 3) { $0.cluster(); fill(&$0) }
+        var watch = try Watch(minutes: 3) {
+            $0.cluster(); fill(&$0)
+        }
         #expect(!watch.verdict.notChecked.contains(.returnUnseen([jobs])))
-        try watch.pass(20) { $0.cluster(down: "mq-3"); fill(&$0) }
-        try watch.pass(300) { $0.cluster(); $0.idleJobs(hasWorker: true) }
+        try watch.pass(20) {
+            $0.cluster(down: "mq-3"); fill(&$0)
+        }
+        try watch.pass(300) {
+            $0.cluster(); $0.idleJobs(hasWorker: true)
+        }
         #expect(watch.verdict.notChecked.contains(.returnUnseen([jobs])))
-        try watch.pass(3_400) { $0.cluster(); $0.idleJobs(hasWorker: true) }
+        try watch.pass(3_400) {
+            $0.cluster(); $0.idleJobs(hasWorker: true)
+        }
         #expect(!watch.verdict.notChecked.contains(.returnUnseen([jobs])))
     }
 

@@ -82,7 +82,8 @@ import WarrenReports
     }
 
     /// The line of a queue whose samples count nothing, for the last two minutes. The node "b" is down for the last one.
-    private func uncountedLine(depth: (_ stepsSinceFailure: Int) -> Int, traffic: (Int) -> UncountedTraffic) -> FlowLine {
+    private func uncountedLine(depth: (_ stepsSinceFailure: Int) -> Int, traffic: (Int) -> UncountedTraffic) -> FlowLine
+    {
         let queue = id("events")
         let failure = ClusterTimeline.Event(at: 540_000, kind: .nodeDown, node: "b", state: .down)
         let nodes = [ClusterTimeline.Node(name: "a", state: .running), .init(name: "b", state: .down)]
@@ -103,9 +104,17 @@ import WarrenReports
 
     @Test("a busy queue of AMQP 1.0 has the rates of its links, and one of MQTT is not measured instead of idle")
     func otherProtocols() {
-        let linked = uncountedLine { _ in 0 } traffic: { _ in .init(incoming: .measured(2), outgoing: .measured(2)) }
+        let linked = uncountedLine { _ in
+            0
+        } traffic: { _ in
+            .init(incoming: .measured(2), outgoing: .measured(2))
+        }
         #expect(linked.delivery == .moving && Set(linked.finished.compactMap { $0 }) == [2])
-        let session = uncountedLine { _ in 3 } traffic: { _ in .init(incoming: .unknown, outgoing: .unknown) }
+        let session = uncountedLine { _ in
+            3
+        } traffic: { _ in
+            .init(incoming: .unknown, outgoing: .unknown)
+        }
         #expect(session.delivery == .notMeasured && (session.published + session.finished).allSatisfy { $0 == nil })
     }
 
@@ -113,7 +122,11 @@ import WarrenReports
         "a backlog that grows after the only consumer has gone is a pause in any protocol",
         arguments: [UncountedTraffic.Rate.measured(2), .unknown])
     func otherProtocolPauses(rate: UncountedTraffic.Rate) {
-        let line = uncountedLine { max(0, $0 + 1) * 10 } traffic: { .init(incoming: rate, outgoing: $0 < 0 ? rate : nil) }
+        let line = uncountedLine {
+            max(0, $0 + 1) * 10
+        } traffic: {
+            .init(incoming: rate, outgoing: $0 < 0 ? rate : nil)
+        }
         #expect(line.pause?.length == 60_000)
     }
 

@@ -206,7 +206,9 @@ import WarrenReports
 
     @Test("what happens to stream readers and MQTT publishers on other nodes is a note")
     func clientsElsewhere() {
-        let queues: [QueueInfo] = [.placed("log", .stream, on: Self.nodes), .placed("mqtt-subscription-7qos1", on: ["a"])]
+        let queues: [QueueInfo] = [
+            .placed("log", .stream, on: Self.nodes), .placed("mqtt-subscription-7qos1", on: ["a"]),
+        ]
         let lines = gate(.safeToStop, queues, accepting: ["unverified-streams", "unavailable-queues"]).lines
         #expect(lines[0] == "a safe to stop: yes")
         #expect(lines.contains { $0.hasPrefix("  note: readers of log lose their subscriptions") })

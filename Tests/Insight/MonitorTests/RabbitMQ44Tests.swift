@@ -79,7 +79,8 @@ struct RabbitMQ44Tests {
             let traffic = log.uncounted[QueueID(vhost: "stomp", name: name)]
             #expect(traffic?.incoming == .unknown && traffic?.outgoing == .unknown, "\(name)")
         }
-        #expect(replay.check().verdict.notChecked.contains { if case .deliveriesNotCounted = $0 { true } else { false } })
+        #expect(
+            replay.check().verdict.notChecked.contains { if case .deliveriesNotCounted = $0 { true } else { false } })
     }
 
     @Test("a consumer that went with its node is not taken for one of another protocol")

@@ -187,7 +187,9 @@ final class Replay {
                 clock.now.withLock { $0 = wakeAt }
                 events = [.woken]
                 // An endpoint keeps the metrics for some seconds of the real clock.
-                if hasMetrics { #expect(throws: Never.self) { endpoint = try Self.endpoint(of: server, hasMetrics: true) } }
+                if hasMetrics {
+                    #expect(throws: Never.self) { endpoint = try Self.endpoint(of: server, hasMetrics: true) }
+                }
             }
             let output = core.apply(events.removeFirst(), at: clock.now.withLock { $0 })
             wakeAt = output.wakeAt

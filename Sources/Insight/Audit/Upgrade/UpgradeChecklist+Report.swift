@@ -107,7 +107,8 @@ extension UpgradeChecklist.Item {
             "vhost": .string(id.vhost), "name": .string(id.name), "detail": .string(detail), "clients": .array(clients),
             "effect": .string(rule.explanation.effect), "remedy": .string(remedy),
             "source": .string(rule.explanation.source),
-            "later_step": text(laterStep?.description), "command": text(command(at: address)), "side_effects": .array(sideEffects.map(JSONValue.string)),
+            "later_step": text(laterStep?.description), "command": text(command(at: address)),
+            "side_effects": .array(sideEffects.map(JSONValue.string)),
         ]
     }
 }

@@ -156,6 +156,7 @@ package struct UpgradeChecklist: Sendable {
         }
         if blockerCount > 0 { return "not ready: \(blockerCount.grouped) to fix\(reviewClause)" }
         let scope = laterClauses.isEmpty ? "" : " for \(steps[0])"
-        return gaps.isEmpty ? "no blocker found\(scope)\(reviewClause)" : "unknown: the check is incomplete\(reviewClause)"
+        return gaps.isEmpty
+            ? "no blocker found\(scope)\(reviewClause)" : "unknown: the check is incomplete\(reviewClause)"
     }
 }

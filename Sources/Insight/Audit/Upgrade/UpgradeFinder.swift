@@ -98,11 +98,14 @@ struct UpgradeFinder {
 
     /// The JMS topic exchanges with durable selectors, if the upgrade or this checklist asks for Khepri.
     private var selectorItems: [Item] {
-        guard rules.contains(.jmsSelector) || flagItems.contains(where: { $0.id.name == "khepri_db" }) else { return [] }
+        guard rules.contains(.jmsSelector) || flagItems.contains(where: { $0.id.name == "khepri_db" }) else {
+            return []
+        }
         return auditor.routing.exchanges.values.compactMap { exchange in
             let queues = auditor.durableSelectorBindings(of: exchange).map(\.destination).distinctNames
             guard !queues.isEmpty else { return nil }
-            return Item(rule: .jmsSelector, kind: .exchange, id: exchange.info.id, detail: "for " + Figures.some(queues))
+            return Item(
+                rule: .jmsSelector, kind: .exchange, id: exchange.info.id, detail: "for " + Figures.some(queues))
         }
     }
 

@@ -63,7 +63,10 @@ extension Version {
                 "detailed_queues_endpoint", "khepri_db", "message_containers_deaths_v2", "quorum_queue_non_voters",
                 "rabbitmq_4.0.0",
                 "rabbitmq_4.1.0", "rabbitmq_4.2.0",
-            ], rules: [.transientQueue, .globalQoS, .masterLocator, .queueVersion, .topicWildcards, .ramNode, .jmsSelector],
+            ],
+            rules: [
+                .transientQueue, .globalQoS, .masterLocator, .queueVersion, .topicWildcards, .ramNode, .jmsSelector,
+            ],
             manualChecks: [
                 "Check that AMQP 1.0 clients use the addresses /queues/NAME and /exchanges/NAME/KEY; the old ones are refused."
             ]),

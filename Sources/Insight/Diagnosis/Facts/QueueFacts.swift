@@ -357,7 +357,8 @@ final class QueueFacts {
     var forecast: Forecast? {
         let readyBytes = backlog?.readyBytes ?? record.info?.messageBytesReady
         guard reachedLimit == nil,
-            let room = Headroom(rules, ready: latest.ready, keptBack: latest.length - latest.ready, readyBytes: readyBytes),
+            let room = Headroom(
+                rules, ready: latest.ready, keptBack: latest.length - latest.ready, readyBytes: readyBytes),
             let seconds = room.seconds(growingBy: growth)
         else { return nil }
         return Forecast(

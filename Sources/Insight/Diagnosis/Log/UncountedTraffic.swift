@@ -39,7 +39,8 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
             if hasMessages { traffic[id] = UncountedTraffic(incoming: .unknown) }
         }
         guard facts.observed.traits.has(.countsOnlyAMQP091) else { return traffic }
-        for (queues, rate) in linkInflows(facts) + mqttInflows(facts) + stompInflows(facts) + localShovelInflows(facts) {
+        for (queues, rate) in linkInflows(facts) + mqttInflows(facts) + stompInflows(facts) + localShovelInflows(facts)
+        {
             for id in queues { traffic[id, default: UncountedTraffic()].incoming = traffic[id]?.incoming + rate }
         }
         let streamVhosts = vhosts(withClients: { $0.protocol == "stream" }, facts)

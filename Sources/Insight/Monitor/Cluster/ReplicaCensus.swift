@@ -84,7 +84,8 @@ package struct ReplicaCensus: Sendable {
             bindings: try await endpoint.bindings(.all(vhost: nil)), policies: PolicyIndex([], on: broker))
         inflows = try await DeadLetterInflow.read(into: targets, among: queues, routing: routing, at: endpoint)
         func getsOnlyEvents(_ id: QueueID) -> Bool {
-            routing.bindingsToQueue[id]?.allSatisfy { FrameworkProfile.Purpose.optionalEvents.matches($0.source) } == true
+            routing.bindingsToQueue[id]?.allSatisfy { FrameworkProfile.Purpose.optionalEvents.matches($0.source) }
+                == true
         }
         eventQueues = Set(autoDeleteQueues.map(\.id).filter(getsOnlyEvents))
     }

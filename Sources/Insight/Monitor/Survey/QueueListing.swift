@@ -28,7 +28,9 @@ package struct QueueListing: Sendable {
             let queues = try await endpoint.everyQueue(vhost: request.vhost, withStatistics: true)
             return (queues, await listing.pasts(of: queues, on: broker))
         } and: { () throws(EndpointError) in
-            await supportingLists.mapAtOnce { await listing.readings(of: $0, on: broker) }.flatMap { (try? $0.get()) ?? [] }
+            await supportingLists.mapAtOnce { await listing.readings(of: $0, on: broker) }.flatMap {
+                (try? $0.get()) ?? []
+            }
         } and: { () throws(EndpointError) in
             try await endpoint.vhosts()
         }
@@ -45,7 +47,8 @@ package struct QueueListing: Sendable {
 
         var diagnosis = Diagnosis(patience: options.patience, maxWaits: options.maxWaits, wallClock: state.wallClock)
         let unneeded: [Reading] = [.policies([]), .channels([])]
-        for reading in [.broker(BrokerProfile(broker)), .overview(overview), .queues(queues)] + lists + unneeded + pasts {
+        for reading in [.broker(BrokerProfile(broker)), .overview(overview), .queues(queues)] + lists + unneeded + pasts
+        {
             diagnosis.record(reading, at: 0)
         }
         diagnosis.evaluate(at: 0)
@@ -82,7 +85,9 @@ package struct QueueListing: Sendable {
 
     /// The samples of the queues that hold messages, the fullest first. A queue whose samples do not come has no age.
     private func pasts(of queues: [QueueInfo], on broker: EndpointCapabilities) async -> [Reading] {
-        guard broker.has(.keptCounters), broker.keepsHistory, let samples = endpoint as? any Surveying else { return [] }
+        guard broker.has(.keptCounters), broker.keepsHistory, let samples = endpoint as? any Surveying else {
+            return []
+        }
         let holding = queues.filter { $0.messages ?? 0 > 0 && $0.type != .stream }
         var pending = holding.sorted { $0.messages ?? 0 > $1.messages ?? 0 }.map(\.id)[...]
         let deadline = ContinuousClock.now + Self.patience
@@ -93,8 +98,9 @@ package struct QueueListing: Sendable {
             let batches = stride(from: 0, to: ids.count, by: Self.queuesPerRequest).map {
                 Array(ids[$0...].prefix(Self.queuesPerRequest))
             }
-            let found = await batches.mapAtOnce { batch throws(EndpointError) in try await samples.queuesWithPast(batch) }
-                .flatMap { (try? $0.get()) ?? [] }
+            let found = await batches.mapAtOnce { batch throws(EndpointError) in try await samples.queuesWithPast(batch)
+            }
+            .flatMap { (try? $0.get()) ?? [] }
             // Long names, and namesakes in other vhosts, can crowd a queue out of its batch.
             let missing = Set(ids).subtracting(found.map(\.queue.id))
             readings += found.map { .queue($0.queue, past: $0.past) }

@@ -26,7 +26,9 @@ package func concurrently<First: Sendable, Second: Sendable, Third: Sendable>(
 
 extension Collection where Element: Sendable {
     /// Sends a request for each element at the same time. The results are in the order of the elements.
-    package func mapAtOnce<Value: Sendable>(_ request: @escaping @Sendable (Element) async throws(EndpointError) -> Value) async
+    package func mapAtOnce<Value: Sendable>(
+        _ request: @escaping @Sendable (Element) async throws(EndpointError) -> Value
+    ) async
         -> [Result<Value, EndpointError>]
     {
         await withTaskGroup(of: (Int, Result<Value, EndpointError>).self) { group in

@@ -44,7 +44,11 @@ package final class SharedReads: Sendable {
             reads[key] = read
             return read
         }
-        let result = await withTaskCancellationHandler { await read.value } onCancel: { read.cancel() }
+        let result = await withTaskCancellationHandler {
+            await read.value
+        } onCancel: {
+            read.cancel()
+        }
         // Another part of the work may have given up the same request.
         if case .failure(.cancelled) = result, !Task.isCancelled { return try await send() }
         guard let reply = try result.get() as? Reply else { return try await send() }

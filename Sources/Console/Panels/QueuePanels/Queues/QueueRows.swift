@@ -131,7 +131,9 @@ enum QueueRows {
                 .minTableWidth(140)
                 .field("held", "delayed messages and dead letters together")
                 .written { $0.heldBack > 0 ? Figures.count($0.heldBack) : "" }.hiddenIfEmpty),
-        .init(.field("delayed", "messages that are scheduled, or wait for a delayed retry", count: { $0.messagesDelayed })),
+        .init(
+            .field("delayed", "messages that are scheduled, or wait for a delayed retry", count: { $0.messagesDelayed })
+        ),
         .init(.field("returned", "ready messages that were delivered before", count: { $0.messagesReturned })),
         .init(
             .field(

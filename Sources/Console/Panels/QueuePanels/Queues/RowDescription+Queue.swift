@@ -58,7 +58,8 @@ extension RowDescription {
         case .buffer: return "a buffer, no consumer needed: it keeps the latest messages and drops older ones."
         case .work, .deadLetters:
             guard let delayedCount = queue.messagesDelayed, delayedCount > 0 else { return nil }
-            return "\(Figures.messages(delayedCount)) \(queue.delayAdjective); no consumer gets them until they are due."
+            return
+                "\(Figures.messages(delayedCount)) \(queue.delayAdjective); no consumer gets them until they are due."
         }
     }
 
@@ -70,7 +71,8 @@ extension RowDescription {
         let directions = rates.filter { $0.rate == .unknown }.map(\.name)
         // The row does not say which traffic is missing, so the likely kinds are inferred from the queue's use.
         let isUsedByClients = row.purpose == .work || row.queue.isStream
-        let uncountedTraffic = isUsedByClients ? "dead letters, or the traffic of other protocols than AMQP 0-9-1" : "dead letters"
+        let uncountedTraffic =
+            isUsedByClients ? "dead letters, or the traffic of other protocols than AMQP 0-9-1" : "dead letters"
         guard !directions.isEmpty else { return nil }
         let names = directions.joined(separator: " and ")
         let subjectAndVerb = directions.count == 1 ? "rate does" : "rates do"

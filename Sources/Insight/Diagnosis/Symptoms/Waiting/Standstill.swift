@@ -40,7 +40,9 @@ struct Standstill: Sendable {
         let earlierDuration = earlier.map { $0.seconds + facts.now - $0.observedAt } ?? 0
         seconds = max(idleFor, earlierDuration)
         // Whether messages have kept arriving during the standstill, not counting its first moments.
-        let isFed = queue.history.map { $0.published - $0.scheduled + $0.ready }.change(over: idleFor - facts.periods.recent) > 0
+        let isFed =
+            queue.history.map { $0.published - $0.scheduled + $0.ready }.change(over: idleFor - facts.periods.recent)
+            > 0
         let isMeantToMove = queue.hasConsumers || queue.wasConsumed || queue.mayBeDelayQueue
         isAlarm = isMeantToMove || isFed || earlier?.isAlarm == true
         self.redeliveredBefore = redeliveredBefore
