@@ -1,3 +1,4 @@
+internal import Synchronization
 internal import WarrenEngine
 internal import WarrenJournal
 package import WarrenManagementModel

@@ -1,3 +1,4 @@
+internal import Synchronization
 import WarrenAMQPServer
 package import WarrenEngine
 package import WarrenJournal
