@@ -180,6 +180,18 @@ def test_a_purge_names_the_tasks_that_wait_in_celery_s_delay_queues(place):
 
 
 @on("4.3")
+def test_a_purge_of_dead_letters_does_not_name_the_retries_of_their_source(place):
+    place.declare("jobs.dlq", "classic")
+    place.declare("jobs", "classic", dead_letter_exchange="", dead_letter_routing_key="jobs.dlq")
+    place.declare("jobs.retry", "classic", message_ttl=3_600_000, dead_letter_exchange="", dead_letter_routing_key="jobs")
+    place.publish("jobs.retry", 7)
+    place.wait_for_statistics("jobs.retry", 7)
+    for queue, is_named in ("jobs", True), ("jobs.dlq", False):
+        said = place.warren("queues", "purge", queue, "--dry-run")
+        assert ("may arrive later from jobs.retry" in said.stdout + said.stderr) == is_named, said
+
+
+@on("4.3")
 def test_a_conversion_names_recent_gets_and_publishes(place):
     place.declare("jobs", "classic")
 

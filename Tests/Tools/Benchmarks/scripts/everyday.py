@@ -40,7 +40,7 @@ def until_dialog(warren, url):
         terminal.drain(8)
         began = time.perf_counter()
         os.write(terminal.fd, b"p")
-        terminal.wait(b"consumer")
+        terminal.wait(b"deleted")
         return time.perf_counter() - began
 
 
