@@ -90,7 +90,10 @@ struct QueuesCommand: Subcommand {
         @Option(help: "classic, quorum or stream; by default that of the vhost.") var type: String?
         @Flag(help: "Also declare QUEUE.dlq, for rejected and expired messages.") var deadLetterQueue = false
         @Option(help: ArgumentHelp("Refuse new messages at this length.", valueName: "number")) var maxLength: Int?
-        @Option(name: .customLong("message-ttl"), help: ArgumentHelp("When a message expires.", valueName: "seconds"))
+        @Option(
+            name: .customLong("message-ttl"),
+            help: ArgumentHelp("When a message expires, such as 30s or 2h.", valueName: "time"),
+            transform: Self.parseTTL)
         var messageTTL: Int?
         @Flag(help: "The queue does not survive a restart.") var transient = false
         @Flag(help: "Delete the queue when its last consumer leaves.") var autoDelete = false
@@ -101,6 +104,13 @@ struct QueuesCommand: Subcommand {
         var arguments: [String] = []
         @OptionGroup var change: ChangeOptions
         @OptionGroup var logging: LogOptions
+
+        private static func parseTTL(_ text: String) throws -> Int {
+            guard let seconds = NewQueue.Options.seconds(in: text) else {
+                throw ValidationError("enter a time such as 30s, 5m, 2h or 1d")
+            }
+            return seconds
+        }
 
         func run() async throws {
             try await change.run(on: words, asksAlways: false, needsVhosts: true) { ids, endpoint, _ in

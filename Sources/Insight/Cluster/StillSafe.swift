@@ -112,7 +112,7 @@ package struct StillSafe: Sendable {
         if cluster.cutLinks.contains(where: { $0.between.allSatisfy(servingNodes.contains) }) {
             return "A link is cut: queues may stall."
         }
-        if !cluster.hasAllNodes { return "Only the nodes of the watched quorum queues are known." }
+        if !cluster.hasAllNodes { return "Only the nodes of the quorum queues in Failover are known." }
         if let link = cluster.unconfirmedLinks.first {
             return "It is not known whether \(link[0]) and \(link[1]) reach each other."
         }
@@ -134,7 +134,7 @@ package struct StillSafe: Sendable {
     /// The full assessment to display, including the node count and the affected queues.
     package var sentence: String { text(isFull: true) }
 
-    /// Like ``sentence``, but without the node count and without the queues that are stopped or have no replicas.
+    /// Like ``sentence``, but without the node count and without the queues that have no replicas.
     package var shortSentence: String { text(isFull: false) }
 
     /// Describes the most serious finding. `isFull` selects ``sentence`` rather than ``shortSentence``.
@@ -158,10 +158,20 @@ package struct StillSafe: Sendable {
                 "\(up) of \(total) nodes serve, but they hold too few members of \(inMinority.listed): no confirms through them "
                 + "until a majority is back."
         }
-        let verdict = doubt ?? (isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe.")
-        let stoppedQueues = isFull && !stopped.isEmpty ? "Stopped: \(stopped.listed)." : nil
-        let cutOffQueues = isFull && !cutOff.isEmpty ? "Cut off: \(cutOff.listed)." : nil
-        return [verdict, stoppedQueues, cutOffQueues, outlook(isFull: isFull)].compactMap { $0 }.joined(separator: " ")
+        let outages = [Self.sentence(stopped, are: "down"), Self.sentence(cutOff, are: "cut off")].compactMap { $0 }
+        let verdict: String? =
+            switch (outages.isEmpty, isFull) {
+            case (true, true): "Still safe: \(up) of \(total) is a majority."
+            case (true, false): "Still safe."
+            case (false, true): "The other queues work: \(up) of \(total) is a majority."
+            case (false, false): nil
+            }
+        return (outages + [doubt ?? verdict, outlook(isFull: isFull)].compactMap { $0 }).joined(separator: " ")
+    }
+
+    /// Such as "mail is down."; nil if there are no queues.
+    private static func sentence(_ queues: [String], are state: String) -> String? {
+        queues.isEmpty ? nil : "\(queues.listed) \(queues.count == 1 ? "is" : "are") \(state)."
     }
 
     /// What one more failure would do.

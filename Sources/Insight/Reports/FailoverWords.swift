@@ -1,4 +1,5 @@
 import Foundation
+import WarrenBasics
 package import WarrenCluster
 internal import WarrenDiagnosis
 package import WarrenManagementModel
@@ -48,11 +49,8 @@ package enum FailoverWords {
         return "\(sign)\(totalMilliseconds / 1_000).\(String(repeating: "0", count: 3 - decimals.count))\(decimals)"
     }
 
-    /// Formats the time of an event after the incident. If the event was found by polling, it may have happened
-    /// earlier, so the time begins with "by".
-    package static func offset(_ line: FailoverTimeline.EventLine, precision: Milliseconds) -> String {
-        (line.event.notBefore == nil ? "" : "by ") + offset(line.offset, precision: precision)
-    }
+    /// The length from which a pause of deliveries is reported: "15s".
+    package static var shortestPause: String { Figures.wholeAge(.seconds(DeliveryPause.minLength.inSeconds)) }
 
     /// The time of an incident: "11:02:14.000", or "between 11:02:12 and 11:02:14" if it is not known better.
     package static func clock(of incident: Incident, _ timeline: FailoverTimeline, on clock: LocalClock) -> String {

@@ -111,25 +111,22 @@ private struct Report {
         let headline = longestOutage(absences, outages).map { [$0] } ?? []
         let bullets = headline + summary(absences, outages) + [scopeSentence]
         let nodeRows = absences.map { [$0.node, $0.state, $0.from, $0.length, $0.evidence] }
-        let noOutageText =
-            log.queues.isEmpty ? "Not known: no queue was watched." : "No watched queue was seen to fail."
-        let paragraphs: [String?] = [
-            "# Incident on \(escaped(recording.broker))",
-            bullets.map { "- " + escaped($0) }.joined(separator: "\n"),
-            "## Nodes", shortNamesLegend,
-            table(["Node", "State", "From", "For", "Evidence"], nodeRows),
-            "## Queues",
-            table(
-                [
-                    "Queue", "Failure", "Without a leader or node", "Without confirms", "Without a delivery",
-                    "Explanation",
-                ], outages.map(\.cells),
-                otherwise: noOutageText),
-            "## Messages", messagesSection,
-            "## Timeline", table(["Time", "Subject", "What happened"], timelineRows),
-            "## Peaks", table(["Metric", "Peak", "At"], peakRows),
-            "## Not measured", notMeasuredSentences.map { "- " + $0 }.joined(separator: "\n"),
+        let queueHeads = [
+            "Queue", "Failure", "Without a leader or node", "Without confirms", "Without a delivery", "Explanation",
         ]
+        let sections: [(title: String, body: String?)] = [
+            ("Nodes", table(["Node", "State", "From", "For", "Evidence"], nodeRows)),
+            ("Queues", table(queueHeads, outages.map(\.cells))),
+            ("Messages", messagesSection),
+            ("Timeline", table(["Time", "Subject", "What happened"], timelineRows)),
+            ("Peaks", table(["Metric", "Peak", "At"], peakRows)),
+            ("Not measured", notMeasuredSentences.map { "- " + $0 }.joined(separator: "\n")),
+        ]
+        let opening: [String?] = [
+            "# Incident on \(escaped(recording.broker))",
+            bullets.map { "- " + escaped($0) }.joined(separator: "\n"), shortNamesLegend,
+        ]
+        let paragraphs = opening + sections.map { title, body in body.map { "## \(title)\n\n\($0)" } }
         return paragraphs.compactMap { $0 }.joined(separator: "\n\n")
     }
 
@@ -228,8 +225,11 @@ private struct Report {
 
     private func affectedQueuesSentence(_ queues: [QueueOutage]) -> String? {
         let queueNames = queues.map(\.name).distinctNames
-        guard !queueNames.isEmpty else { return nil }
-        return "Of the watched queues, \(queueNames.listed) \(queueNames.count == 1 ? "was" : "were") affected."
+        guard !queueNames.isEmpty else {
+            return log.queues.isEmpty ? nil : "No queue that Warren measured was seen to fail."
+        }
+        return
+            "Of the queues that Warren measured, \(queueNames.listed) \(queueNames.count == 1 ? "was" : "were") affected."
     }
 
     private var splitBrainSentence: String? {
@@ -324,9 +324,9 @@ private struct Report {
         return (shortensNames ? shortNames.shorten(text) : text).markdownEscaped
     }
 
-    /// A Markdown table without its empty columns, or the text `otherwise` if there are no rows.
-    private func table(_ heads: [String], _ rows: [[String]], otherwise: String = "Nothing.") -> String {
-        guard !rows.isEmpty else { return otherwise }
+    /// A Markdown table without its empty columns; nil if there are no rows.
+    private func table(_ heads: [String], _ rows: [[String]]) -> String? {
+        guard !rows.isEmpty else { return nil }
         let nonEmptyColumns = heads.indices.filter { column in rows.contains { !$0[column].isEmpty } }
         func cells(of row: [String]) -> [String] { nonEmptyColumns.map { escaped(row[$0]) } }
         return PlainTable.markdown(cells(of: heads), rows.map(cells)).joined(separator: "\n")
@@ -593,8 +593,9 @@ private struct Report {
     }
 
     /// Says what became of the test messages, followed by a table of the probe's outages by node and by queue.
-    private var messagesSection: String {
-        guard let clients else { return "Not counted: no probe ran." }
+    /// Nil if none were counted.
+    private var messagesSection: String? {
+        guard let clients else { return nil }
         let counts =
             "Of Warren's own messages, \(clients.confirmed.grouped) were confirmed, \(clients.lost.grouped) "
             + "lost and \(clients.duplicated.grouped) delivered twice."
@@ -611,7 +612,7 @@ private struct Report {
         }
         let overdue = probe.awaited > 0 ? " \(probe.awaited.grouped) were still overdue at the end." : ""
         return counts + overdue + "\n\n"
-            + table(["No confirm", "From", "For"], rows, otherwise: "The probe measured no outage.")
+            + (table(["No confirm", "From", "For"], rows) ?? "The probe measured no outage.")
     }
 
     /// One row for each metric that was reported: its name, its highest value, and when it had that value.
@@ -633,9 +634,11 @@ private struct Report {
     /// What the recording cannot tell, as one sentence for each item of the section "Not measured".
     private var notMeasuredSentences: [String] {
         var gaps = ["What became of the applications' own messages: only their publishers and consumers know."]
+        if clients == nil { gaps.append("Lost and duplicated messages: no probe ran.") }
+        if log.queues.isEmpty { gaps.append("The outages of queues: none was listed in Failover.") }
         if let total = lastState.queues.value?.totalCount, total > lastState.watched.count {
             gaps.append(
-                "The leaders and the traffic of \((total - lastState.watched.count).grouped) queues that were not watched."
+                "The leaders and the traffic of \((total - lastState.watched.count).grouped) queues that were not listed in Failover."
             )
         }
         if log.isPolled { gaps += unmeasuredFlowSentences }
@@ -665,7 +668,7 @@ private struct Report {
             return names.isEmpty
                 ? nil : "Some deliveries of \(escaped(names.listed)) after \(clock(logged: incident.at))."
         }
-        let limit = Figures.wholeAge(Duration(recorded: DeliveryPause.minLength))
+        let limit = FailoverWords.shortestPause
         return ["The confirms of the applications' queues, and pauses of their deliveries under \(limit)."] + gaps
     }
 

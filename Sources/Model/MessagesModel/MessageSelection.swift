@@ -38,7 +38,7 @@ package struct MessageSelection: Hashable, Sendable {
 
     /// A short explanation of the filter syntax, which is shown in forms and in `--help`.
     package static let hint =
-        "All terms must match: any text, a JSON field as body.customer_id=7, a header or property as app_id=shop, "
+        "All terms must match: any text, a JSON field as customer_id=7, a header or property as app_id=shop, "
         + "reason=expired, origin=QUEUE, key=order.eu or age>2h. !term excludes."
 
     /// The selection as it was written.

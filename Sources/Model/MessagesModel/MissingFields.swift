@@ -1,5 +1,5 @@
 /// Finds the fields that a filter names but no message has. Such a filter matches nothing, or everything if it is
-/// negated, although the user has probably only left out `body.` or mistyped the name.
+/// negated, although the user has probably only left out a part of the path or mistyped the name.
 package struct MissingFields: Hashable, Sendable {
     private let selection: MessageSelection
     /// The names that no message so far has had, in the order of the filter.

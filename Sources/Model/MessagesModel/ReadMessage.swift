@@ -137,6 +137,7 @@ package struct ReadMessage: Hashable, Sendable {
 
     /// The value of one of the ``ownNames``, a header, a property or a ``BodyField``, as text; nil if the message has
     /// none. The prefix `header.` selects a header whose name is also one of the ``ownNames``, as in `header.key`.
+    /// The prefix `body.` is needed only if the message has another field of that name.
     package func value(named name: String) -> String? {
         switch name {
         case "key": return routingKey
@@ -153,7 +154,9 @@ package struct ReadMessage: Hashable, Sendable {
             if BodyField.isPath(name), let field = bodyFields(where: { $0 == name }).first { return field.text }
             let isPathInHeader = name.contains { $0 == "." || $0 == "[" }
             let fields = isPathInHeader ? headerFields : propertyFields
-            return fields.first { $0.name == name }?.value.words
+            if let field = fields.first(where: { $0.name == name }) { return field.value.words }
+            let nameInBody = "\(BodyField.root).\(name)"
+            return bodyFields { $0 == nameInBody }.first?.text
         }
     }
 

@@ -163,7 +163,7 @@ CASES = {
                     lambda shop: shop.publish("new", 5)], lambda shop: shop.place.policy("short", "^new", {"message-ttl": 100}), loses=5),
     "purge": Case("purge", [*select("queues", "dead"), "p", Says("20 ready will be deleted"), "y"], loses=20),
     "delete a busy queue": Case("delete", [*select("queues", "work"), CTRL_D, Says("1 consumer is cancelled"), "y"], loses=True, cuts_off=True),
-    "delete a dead-letter queue": Case("delete", [*select("queues", "dead"), CTRL_D, Says("with 20 ready.*there is no queue dead"), "y"], loses=20),
+    "delete a dead-letter queue": Case("delete", [*select("queues", "dead"), CTRL_D, Says("with 20 ready.*Dead letters reach no queue"), "y"], loses=20),
     "delete a shovel's target": Case(
         "delete", [*select("queues", "inbox"), CTRL_D, Says("shovel bridge .* keep running and drop every message"), "y", Shows("accepted"),
                    lambda shop: shop.publish("order.late", 200, "shop")], Shop.shovel, loses=True),

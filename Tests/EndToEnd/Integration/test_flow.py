@@ -80,6 +80,8 @@ class Incident:
 
     def lengths(self, queue, column):
         """The lower and upper bounds of the times in a column of the report's table of queues."""
+        if "## Queues" not in self.report:
+            return []
         table = self.report.split("## Queues")[1].split("##")[0].strip()
         heads, *rows = ([cell.strip() for cell in line.split("|")] for line in table.splitlines())
         cells = [row[heads.index(column)] for row in rows if row[1] == queue and column in heads]

@@ -32,7 +32,7 @@ def on_every_broker(test):
 
 def browse(console, held):
     console.press("m")
-    console.expect("Look at the messages")
+    console.expect("Browse the messages")
     console.press(str(held), "\r")
     console.expect(f"holds {held:,} ", "send back")
 

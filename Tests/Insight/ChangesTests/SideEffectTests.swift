@@ -95,6 +95,18 @@ struct SideEffectTests {
         }
     }
 
+    @Test("a policy's confirmation counts the queues that it will apply to")
+    func policyReach() async throws {
+        var broker = Broker(queueList: ["a.1", "a.2", "a.3", "b"].map { queue($0) })
+        broker.policyList = [
+            PolicyInfo(vhost: "/", name: "top", pattern: "3", appliesTo: "queues", priority: 9, definition: ["x": 1])
+        ]
+        let policy = PolicyInfo(
+            vhost: "/", name: "p", pattern: "^a", appliesTo: "queues", definition: ["max-length": 9])
+        let radius = try await ChangeOrder.setPolicy(policy).readConsequences(PlanSource(broker)).get()
+        #expect(radius.describe("now") == ["Applies max-length=9 to 2 queues (now)."])
+    }
+
     @Test("declaring a queue reads only the bindings that its dead letters follow", arguments: [false, true])
     func fewBindings(isBound: Bool) async throws {
         var broker = Broker(queueList: [queue("failed")], exchangeList: [exchange("dlx"), exchange("inner")])

@@ -244,7 +244,7 @@ func firstPoll() {
     let report = FailoverReport(state)
     #expect(report.down == ["a"] && report.incident == nil)
     #expect(report.queues.map(\.leader) == [nil, "b"])
-    #expect(report.stillSafe.contains("Stopped: mail."))
+    #expect(report.stillSafe.contains("mail is down."))
 }
 
 @Test("a queue on the small side is available through all of its members there, even if one is found cut off later")

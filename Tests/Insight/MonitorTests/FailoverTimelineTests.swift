@@ -291,7 +291,7 @@ func newClock() {
 func stillSafe() {
     #expect(
         StillSafe(Fixture.recording()).sentence
-            == "Still safe: 2 of 3 is a majority. Stopped: mail. If one more node fails, orders.eu stops."
+            == "mail is down. The other queues work: 2 of 3 is a majority. If one more node fails, orders.eu stops."
     )
     #expect(
         StillSafe(Fixture.recording(now: 9_000)).sentence

@@ -20,6 +20,12 @@ extension ConsoleState {
         return keyScope.actions.filter { !hiddenNames.contains($0.name) }
     }
 
+    /// Why nothing on the broker can be changed now; nil if changes are allowed.
+    var changeRefusal: String? {
+        if let refusal = writeGuard.refusal(at: now) { return refusal }
+        return past.shownTime == nil ? nil : "you are viewing past data; press \(keyName(of: .pause)) for live data"
+    }
+
     /// Why an action cannot be done now on the selected object; `nil` if it can.
     package func refusal(of action: Action) -> String? {
         if let reason = refusalInAnyPanel(of: action) { return reason }
@@ -34,10 +40,7 @@ extension ConsoleState {
     package func refusalInAnyPanel(of action: Action) -> String? {
         // For some selected objects, another action runs in place of this one.
         let action = action.substitute(self) ?? action
-        if action.isDangerous, let refusal = writeGuard.refusal(at: now) { return refusal }
-        if action.isDangerous, past.shownTime != nil {
-            return "you are viewing past data; press \(keyName(of: .pause)) for live data"
-        }
+        if action.isDangerous, let changeRefusal { return changeRefusal }
         if let refusal = majorityRefusal(of: action) { return refusal }
         // The same action also stops waiting for a change whose result is unknown.
         if action == .stopMove, activities.isEmpty, unknownResults.isEmpty {

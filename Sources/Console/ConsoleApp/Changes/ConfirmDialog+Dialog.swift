@@ -39,7 +39,7 @@ extension ConfirmDialog: ConsoleDialog {
         let width = canvas.dialogWidth
         var lines = targetLines(state) + [.empty]
         lines += notice.map { DialogLine.wrap($0, .critical, width) } ?? []
-        lines += consequenceLines(at: state.now, width: width)
+        lines += planLines(state, width: canvas.consequenceWidth)
         let typing = requestToType(width: width) + typingField
         // The objects of a group come last, because there may be many.
         let objects = objectLines(width: width)
@@ -67,19 +67,23 @@ extension ConfirmDialog: ConsoleDialog {
     }
 
     /// What the change would do, or why that is not known.
-    private func consequenceLines(at now: Duration, width: Int) -> [DialogLine] {
+    private func planLines(_ state: ConsoleState, width: Int) -> [DialogLine] {
         switch lookup {
         case .pending where followsForm:
             DialogLine.wrap(
                 "Checking for side effects. If there are none, the change is made without a question …", .text, width)
         case .pending: [.text("Refreshing the \(consoleOrder.words.noun) …", .text)]
         case .failed(let error): DialogLine.wrap(error.message, .critical, width, limit: 4)
-        case .known(let radius): phrases(of: radius, at: now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
+        case .known(let radius): planLines(of: radius, state, width: width)
         }
     }
 
-    private func phrases(of radius: BlastRadius, at now: Duration) -> [Phrase] {
-        radius.phrases(at: now) + (consoleOrder.omission.map { [($0, .text)] } ?? [])
+    /// The decision, followed by its consequences.
+    private func planLines(of radius: BlastRadius, _ state: ConsoleState, width: Int) -> [DialogLine] {
+        let decision = [radius.description(at: state.now).decision, consoleOrder.omission].compactMap { $0 }
+        let decisionLines = decision.flatMap { DialogLine.wrap($0, .text, width) }
+        let consequences = state.consequenceLines(of: radius, width: width)
+        return decisionLines + (consequences.isEmpty ? [] : [.empty]) + consequences
     }
 
     private func objectLines(width: Int) -> [DialogLine] {

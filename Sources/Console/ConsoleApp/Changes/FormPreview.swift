@@ -55,18 +55,16 @@ extension ConsoleState {
         return isSubmitButtonFocused || !mayDelete ? radius : nil
     }
 
-    /// The lines above the fields of a form: its summary, followed by what submitting it would do.
+    /// The lines below the fields of a form: its summary, followed by what submitting it would do.
     func previewLines(of form: Form, width: Int) -> [DialogLine] {
-        var phrases: [Phrase] = form.summary.map { ($0, .text) }
-        if let consoleOrder = form.previewed {
-            let lookup = formPreview?.consoleOrder == consoleOrder ? formPreview?.lookup : nil
-            switch lookup {
-            // Drop the first phrase, because it repeats the form's summary.
-            case .known(let radius): phrases += radius.phrases(at: now).dropFirst()
-            case .failed(let error): phrases.append((error.reason.capitalizedFirst + ".", .dim))
-            case .pending, nil: phrases.append(("Checking the queues …", .dim))
-            }
+        let summary = form.summary.flatMap { DialogLine.wrap($0, .text, width) }
+        guard let consoleOrder = form.previewed else { return summary }
+        let lookup = formPreview?.consoleOrder == consoleOrder ? formPreview?.lookup : nil
+        return switch lookup {
+        // The decision is left out, because it repeats the form's summary.
+        case .known(let radius): summary + consequenceLines(of: radius, width: width)
+        case .failed(let error): summary + DialogLine.wrap(error.reason.capitalizedFirst + ".", .dim, width)
+        case .pending, nil: summary + [.text("Checking the queues …", .dim)]
         }
-        return phrases.flatMap { DialogLine.wrap($0.text, $0.role, width) } + (phrases.isEmpty ? [] : [.empty])
     }
 }

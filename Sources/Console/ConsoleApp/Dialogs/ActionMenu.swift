@@ -7,25 +7,39 @@ import WarrenTerminal
 /// A menu of actions with their keys, for users who do not know the keys yet.
 struct ActionMenu: ConsoleDialog {
     private static let linesPerPage = 10
+    /// The panels whose rows are identified by a number or a key that means nothing to the user.
+    private static let panelsWithoutNames: Set<PanelID> = [
+        .events, .diagnosis, .audit, .upgrade, .definitions, .consumers, .messages,
+    ]
 
     let title: String
     let actions: [Action]
+    /// Why the menu has no action that changes the broker; nil if changes are allowed.
+    var changeRefusal: String?
     var cursor = 0
 
     let hints: [KeyHint] = [("↑↓", "choose"), ("enter", "run"), ("esc", "cancel")]
 
-    /// The menu of actions for the selected object, with those that change the broker first; nil without a selection.
+    /// The menu of what can be done with the selected object, with the changes of the broker first; nil if there is
+    /// nothing.
     static func onSelection(_ state: ConsoleState) -> ActionMenu? {
         guard let target = state.targetObject else { return nil }
         let selectionActions = state.keyScope.actions.filter { action in
+            guard state.refusal(of: action) == nil else { return false }
             // A fault applies to the selected node. Following and marking a range apply to the list, not to the
             // selection.
             if action == .faultMenu || action == .restartNode { return target.panel == .nodes }
             return action.needsSelection && action != .follow && action != .markRange
         }
         let actions = selectionActions.filter { $0.group == .change } + selectionActions.filter { $0.group != .change }
-        let name = target.id.name
-        return ActionMenu(title: name.isEmpty ? "Actions" : "Actions on \(name)", actions: actions)
+        guard !actions.isEmpty else { return nil }
+        return ActionMenu(title: title(for: target), actions: actions, changeRefusal: state.changeRefusal)
+    }
+
+    private static func title(for target: ObjectRef) -> String {
+        let hasName = !target.id.name.isEmpty && !panelsWithoutNames.contains(target.panel)
+        if hasName { return "Actions on \(target.noun) \(target.name)" }
+        return target.panel.noun.map { "Actions on this \($0)" } ?? "Actions"
     }
 
     /// The menu of the panels that this broker supports. Panels without a tab come first.
@@ -45,7 +59,7 @@ struct ActionMenu: ConsoleDialog {
             key == .enter ? actions[cursor] : state.settings.keys.action(for: key, among: actions + [.command])
         if let chosenAction { return state.closeDialog { $0.perform(chosenAction) } }
         if let newCursor = cursor(after: key) {
-            state.dialog = ActionMenu(title: title, actions: actions, cursor: newCursor)
+            state.dialog = ActionMenu(title: title, actions: actions, changeRefusal: changeRefusal, cursor: newCursor)
         } else if key.closesMenu {
             state.closeDialog()
         }
@@ -85,6 +99,7 @@ struct ActionMenu: ConsoleDialog {
             return DialogLine.choice(
                 TextWidth.padRight(keys[index], keyWidth + 1), text, isFocused: index == cursor, isGrey: refusal != nil)
         }
-        canvas.putDialog(title, lines)
+        let note = changeRefusal.map { [.empty] + DialogLine.wrap("No changes: \($0)", .dim, canvas.dialogWidth) }
+        canvas.putDialog(title, lines + (note ?? []))
     }
 }

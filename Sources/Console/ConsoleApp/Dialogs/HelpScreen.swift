@@ -106,14 +106,14 @@ struct HelpScreen: ConsoleDialog {
     }
 
     /// The lines of the help for the current place, wrapped to the width of the screen. A search keeps the entries that
-    /// have all of its words, and also looks at the keys of other panels.
+    /// have all of its words. It also finds the keys of other panels, and the actions that cannot be done now.
     static func lines(for state: ConsoleState, width columns: Int, matching search: String = "") -> [Line] {
         let (inside, keyWidth) = widths(columns)
         let words = search.lowercased().split(separator: " ")
         var lines: [Line] = []
         let searchedSections = sections(state) + (words.isEmpty ? [] : otherPanels(state))
         for section in searchedSections {
-            let items = section.items.filter { matches($0, words: words) }
+            let items = section.items.filter { words.isEmpty ? !$0.isBarred : matches($0, words: words) }
             if items.isEmpty { continue }
             if !lines.isEmpty { lines.append(.empty) }
             lines.append(.head(section.title))
@@ -157,6 +157,7 @@ struct HelpScreen: ConsoleDialog {
         let listActions = panelActions.filter { $0.group == .list }
         let otherActions = panelActions.filter { $0.group != .list }
         var sections: [Section] = [("Here", items(otherActions + listActions))]
+        if let refusal = state.changeRefusal { sections.append(("No changes", terms([("", refusal)]))) }
         if state.keyScope.isList, let column = state.sortColumn.flatMap({ listing?.columns[$0] }) {
             sections.append(("Sorted by", terms([(column.title, column.meaning)])))
         }

@@ -40,9 +40,17 @@ package struct ConsoleState: PanelContext {
     private var lists: [PanelID: ObjectList] = [:]
     /// The state of each panel, keyed by the panel's type.
     private var panels: [ObjectIdentifier: any Panel] = [:]
-    package var dialog: (any Dialog)? { didSet { if dialog == nil { dialogPage = 0 } } }
+    package var dialog: (any Dialog)? {
+        didSet {
+            guard dialog == nil else { return }
+            dialogPage = 0
+            showsDialogDetails = false
+        }
+    }
     /// Which page of a long dialog is shown.
     var dialogPage = 0
+    /// Whether the open dialog shows its consequences in whole sentences, with their names and explanations.
+    var showsDialogDetails = false
     @Indirect var formPreview: FormPreview?
     /// When the user last pressed a key, clicked, or came back from the editor.
     package var inputAt: Duration = .zero

@@ -91,10 +91,11 @@ extension Form: ConsoleDialog {
         let maxWidth = 96
         let shareOfScreen = canvas.size.columns * 3 / 5
         let width = min(maxWidth, max(canvas.dialogWidth, shareOfScreen))
-        let formLines = state.previewLines(of: self, width: width) + lines(state.monitor, width: width)
         let addressLines = usesAMQP ? state.amqpAddressLines : []
+        let preview = state.previewLines(of: self, width: width) + addressLines
         let badge = changesBroker ? state.contextBadge : nil
-        canvas.putDialog(title, addressLines + formLines, badge: badge, page: state.dialogPage)
+        let lines = lines(state.monitor, preview: preview, width: width)
+        canvas.putForm(title, lines, width: width, badge: badge, page: state.dialogPage)
     }
 }
 

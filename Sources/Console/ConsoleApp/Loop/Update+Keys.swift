@@ -33,6 +33,11 @@ extension ConsoleState {
             dialogPage += key == .pageDown ? 1 : -1
             return []
         }
+        if hasPages, dialog.detailKeys.contains(key) {
+            showsDialogDetails.toggle()
+            dialogPage = 0
+            return []
+        }
         // A key file may bind `y` to the action that opened the dialog. Holding that key down must not confirm it.
         if key == "y", dialog.isConfirmedByY, let action {
             let isKeyThatOpenedDialog = (action.substitute(self) ?? action) == lastAction

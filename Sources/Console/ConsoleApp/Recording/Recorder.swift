@@ -83,7 +83,7 @@ extension ConsoleState {
         guard !consoleOrder.onlyReads else { return }
         var event = LoggedEvent(
             time: wallTime, kind: .action, level: .plain, subject: consoleOrder.words.title,
-            text: "you: \(consoleOrder.words.verb) \(consoleOrder.words.noun)")
+            text: "you asked to \(consoleOrder.words.request)")
         if case .failure(let error) = result {
             event.level = .warning
             event.text += error.leavesResultUnknown ? "; the result is unknown" : "; it failed"

@@ -3,6 +3,8 @@ package import WarrenTerminal
 /// One line of a dialog's content.
 package enum DialogLine {
     case text(String, ThemeRole)
+    /// A line of text in several colours. It must not be wider than the dialog.
+    case phrases([Phrase])
     /// A label, padded to at least ``labelWidth``, followed by a text field.
     case field(String, TextField, isFocused: Bool, width: Int = 36)
     /// A line that can be selected: a short label, such as a key or a check box, followed by its text.
@@ -23,6 +25,15 @@ package enum DialogLine {
         TextWidth.wrap(text, width, limit: limit).map { .text($0, role) }
     }
 
+    /// Wraps a text in the ordinary colour, to the right of a margin that only its first line shows.
+    package static func wrap(_ text: String, after margin: [Phrase], _ width: Int) -> [DialogLine] {
+        let marginWidth = DialogLine.phrases(margin).width
+        let indent: [Phrase] = [(String(repeating: " ", count: marginWidth), .text)]
+        return TextWidth.wrap(text, max(1, width - marginWidth)).enumerated().map { index, line in
+            .phrases((index == 0 ? margin : indent) + [(line, .text)])
+        }
+    }
+
     package static func check(_ isOn: Bool) -> String { isOn ? "[x]" : "[ ]" }
 
     /// Wraps a line that is too long, because text in a dialog is never truncated.
@@ -36,7 +47,7 @@ package enum DialogLine {
             let parts = TextWidth.wrap(value, width - indent)
             return [.choice(label, parts.first ?? "", isFocused: isFocused, isGrey: isGrey)]
                 + parts.dropFirst().map { .rest($0, indent: indent, isFocused: isFocused, isGrey: isGrey) }
-        case .text, .rest, .field, .buttons, .empty: return [self]
+        case .text, .phrases, .rest, .field, .buttons, .empty: return [self]
         }
     }
 
@@ -116,6 +127,7 @@ package enum DialogLine {
     fileprivate var width: Int {
         switch self {
         case .text(let text, _): TextWidth.of(text)
+        case .phrases(let phrases): phrases.map { TextWidth.of($0.text) }.reduce(0, +)
         case .field(let label, _, _, let width): max(Self.labelWidth, TextWidth.of(label)) + width
         case .choice(let label, let value, _, _): TextWidth.of(label) + 2 + TextWidth.of(value)
         case .rest(let text, let indent, _, _): indent + TextWidth.of(text)
@@ -150,6 +162,12 @@ package enum DialogLine {
         switch self {
         case .text(let text, let role):
             canvas.put(TextWidth.cutEnd(text, area.columns), role, column: area.column, row: row, on: .dialog)
+        case .phrases(let phrases):
+            var pen = area.column
+            for (text, role) in phrases {
+                let fittingText = TextWidth.cutEnd(text, max(0, area.endColumn - pen))
+                pen += canvas.put(fittingText, role, column: pen, row: row, on: .dialog)
+            }
         case .field(let label, let field, let isFocused, _):
             let labelWidth = max(Self.labelWidth, TextWidth.of(label))
             canvas.put(isFocused ? ">" : " ", .key, column: areaWithMark.column, row: row, on: .dialog)
@@ -179,7 +197,13 @@ package enum DialogLine {
         return isGrey ? .dim : .dialog
     }
 
-    fileprivate var isText: Bool { if case .text = self { true } else { false } }
+    fileprivate var isText: Bool {
+        switch self {
+        case .text, .phrases: true
+        case .field, .choice, .rest, .buttons, .empty: false
+        }
+    }
+
     private var isBlank: Bool { if case .empty = self { true } else { false } }
     private var isFocusedChoice: Bool { if case .choice(_, _, isFocused: true, _) = self { true } else { false } }
 
@@ -187,7 +211,7 @@ package enum DialogLine {
     fileprivate var isChoice: Bool {
         switch self {
         case .choice, .rest: true
-        case .text, .field, .buttons, .empty: false
+        case .text, .phrases, .field, .buttons, .empty: false
         }
     }
 }
@@ -209,12 +233,18 @@ extension Canvas {
     private static let dialogBorderRows = 2
     private static let minDialogWidth = 32
     private static let maxSentenceWidth = 64
+    private static let maxConsequenceWidth = 90
+    /// The rows that a long form needs. A third of the screen's other rows stay free above a form.
+    private static let formRows = 22
 
     /// The maximum inner width of a dialog. It leaves one free column between the dialog and each edge of the screen.
     private var maxDialogWidth: Int { size.columns - Self.dialogBorderColumns - 2 }
 
     /// The width to which a dialog wraps its sentences.
     package var dialogWidth: Int { min(Self.maxSentenceWidth, maxDialogWidth) }
+
+    /// The width to which a dialog wraps a list of consequences, so that most of them take one line.
+    package var consequenceWidth: Int { min(Self.maxConsequenceWidth, maxDialogWidth) }
 
     /// Draws a dialog in the middle of the screen, as large as its lines need.
     ///
@@ -224,15 +254,32 @@ extension Canvas {
     {
         let widestLine = lines.map(\.width).max() ?? 0
         let wantedWidth = max(widestLine, TextWidth.of(title) + Self.dialogBorderColumns, Self.minDialogWidth)
-        let innerWidth = min(wantedWidth, maxDialogWidth)
+        putDialog(title, lines, width: wantedWidth, top: nil, badge: badge, page: page)
+    }
+
+    /// Draws a dialog whose top and width do not depend on its lines, so that the first lines never move.
+    package mutating func putForm(_ title: String, _ lines: [DialogLine], width: Int, badge: DialogBadge?, page: Int) {
+        let top = max(1, (size.rows - Self.formRows) / 3)
+        putDialog(title, lines, width: width, top: top, badge: badge, page: page)
+    }
+
+    /// If `top` is nil, the dialog is in the middle of the screen.
+    private mutating func putDialog(
+        _ title: String, _ lines: [DialogLine], width: Int, top: Int?, badge: DialogBadge?, page: Int?
+    ) {
+        let innerWidth = min(width, maxDialogWidth)
         // A title that the border may truncate is repeated inside, because it may contain an object's name.
         let spacesAroundTitle = 2
         let wholeTitle: [DialogLine] =
             TextWidth.of(title) + spacesAroundTitle > innerWidth ? [.text(title, .title)] : []
         let lines = (wholeTitle + lines).flatMap { $0.wrapped(width: innerWidth) }
-        let headerAndFooterRows = 2
-        let height = min(lines.count + Self.dialogBorderRows, size.rows - headerAndFooterRows)
-        let area = centredArea(columns: innerWidth + Self.dialogBorderColumns, rows: height)
+        // A dialog covers neither the header nor the footer.
+        let headerRows = 1
+        let footerRow = size.rows - 1
+        let height = min(lines.count + Self.dialogBorderRows, footerRow - (top ?? headerRows))
+        let boxWidth = innerWidth + Self.dialogBorderColumns
+        let row = top ?? max(headerRows, (size.rows - height) / 2)
+        let area = Rect(column: (size.columns - boxWidth) / 2, row: row, columns: boxWidth, rows: height)
         putBox(title, in: area, badge: badge)
         let (visibleLines, note) = DialogLine.page(page, of: lines, rows: height - Self.dialogBorderRows)
         let contentColumn = area.column + "│ ".count
@@ -241,11 +288,6 @@ extension Canvas {
             let lineArea = Rect(column: contentColumn, row: area.row + 1 + offset, columns: innerWidth, rows: 1)
             line.draw(in: lineArea, &self)
         }
-    }
-
-    /// An area in the middle of the screen that does not cover the header.
-    private func centredArea(columns: Int, rows: Int) -> Rect {
-        Rect(column: (size.columns - columns) / 2, row: max(1, (size.rows - rows) / 2), columns: columns, rows: rows)
     }
 
     /// Dims the panel and draws an empty dialog. `hidden` is the number of lines that scrolling down would show.

@@ -42,7 +42,7 @@ extension Form {
         throws(Problem) -> JSONValue
     {
         let kind = known.kinds[name]
-        guard let value = parsedValue(valueText, isText: kind?.isText == true) else {
+        guard let value = kind?.value(ofTime: valueText) ?? parsedValue(valueText, isText: kind?.isText == true) else {
             throw Problem(field, "\(name): \(valueText) is not valid JSON")
         }
         if let refusal = kind?.refusal(of: value) { throw Problem(field, "\(name): '\(valueText)' is \(refusal)") }

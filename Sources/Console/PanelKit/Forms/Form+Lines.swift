@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenChanges
 package import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenMonitor
@@ -21,29 +22,31 @@ extension Form {
         return [("esc", "cancel"), ("tab", "next"), ("enter", enterLabel)] + editHints
     }
 
-    /// The form's lines for a dialog of the given width. The number of lines does not depend on the focus, so that the
-    /// fields stay in place.
-    package func lines(_ monitor: MonitorState, width: Int) -> [DialogLine] {
-        var lines: [DialogLine] = []
-        // The broker's reason for rejecting the form takes the place of the form's own warning.
-        if let text = refusal?.capitalizedFirst ?? warning {
-            let role: ThemeRole = refusal == nil ? .warning : .critical
-            lines = TextWidth.wrap(text, width).map { .text($0, role) } + [.empty]
-        }
+    /// The form's lines for a dialog of the given width. The fields come first, so that they stay in place while the
+    /// errors and the `preview` change.
+    package func lines(_ monitor: MonitorState, preview: [DialogLine] = [], width: Int) -> [DialogLine] {
         let widestLabel = fields.map { TextWidth.of($0.label) }.max() ?? 0
         let labelWidth = max(DialogLine.labelWidth, widestLabel + 1)
-        lines += fields.enumerated().flatMap { index, field in
+        var lines = fields.enumerated().flatMap { index, field in
             self.lines(of: field, isFocused: index == focus, labelWidth: labelWidth, width: width)
         }
         let problem = problem
         // An error is shown only once the user has tried to submit the form.
         lines += notes(wasTried ? problem : nil, monitor, width: width)
+        let outcome = warningLines(width: width) + preview
+        if !outcome.isEmpty { lines += [.empty] + outcome + [.empty] }
         lines.append(
             .buttons([
                 ("Cancel", isFocused: focus == cancel, isEnabled: true),
                 (verb, isFocused: focus == submit, isEnabled: problem == nil),
             ]))
         return lines
+    }
+
+    /// The broker's reason for rejecting the form, or else the form's own warning.
+    private func warningLines(width: Int) -> [DialogLine] {
+        if let refusal { return TextWidth.wrap(refusal.capitalizedFirst, width).map { .text($0, .critical) } }
+        return warning.map { DialogLine.wrap($0, after: [Impact.Severity.risk.sign], width) } ?? []
     }
 
     /// The lines of one field. Only a text with several lines takes more than one.

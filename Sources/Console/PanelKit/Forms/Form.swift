@@ -22,7 +22,7 @@ package struct Form: Sendable {
     }
 
     package let title: String
-    /// Shown above the fields.
+    /// Shown below the fields.
     package let warning: String?
     /// The label of the submit button.
     package let verb: String
@@ -31,7 +31,7 @@ package struct Form: Sendable {
     package private(set) var usesAMQP = false
     /// Whether the form affects the broker that is on the screen. False for a form about another broker.
     package var changesBroker = true
-    /// Sentences that describe the change. They are shown above the fields.
+    /// Sentences that describe the change. They are shown below the fields.
     package var summary: [String] { summarize(fields) }
     private var summarize: @Sendable ([Field]) -> [String] = { _ in [] }
     package private(set) var openedAt: Duration

@@ -9,6 +9,8 @@ package struct KnownSettings: Sendable {
     /// The values that a setting takes.
     package enum Kind: Sendable {
         case number(atLeast: Int, unit: String? = nil)
+        /// A number of milliseconds. It may also be typed as a time, such as `30s`.
+        case duration(atLeast: Int)
         case flag
         case oneOf([String])
         case text
@@ -20,7 +22,7 @@ package struct KnownSettings: Sendable {
         /// Whether the value is always sent as a string, even if it looks like a number, such as the routing key `404`.
         var isText: Bool {
             switch self {
-            case .number, .flag: false
+            case .number, .duration, .flag: false
             case .oneOf, .text, .exchange, .age: true
             }
         }
@@ -28,8 +30,10 @@ package struct KnownSettings: Sendable {
         /// Why a value is invalid, worded to follow "'VALUE' is"; nil if it is valid.
         package func refusal(of value: JSONValue) -> String? {
             switch (self, value) {
-            case (.number(let least, _), .integer(let number)): number < least ? "less than \(least)" : nil
+            case (.number(let least, _), .integer(let number)), (.duration(let least), .integer(let number)):
+                number < least ? "less than \(least)" : nil
             case (.number(_, let unit), _): "not a whole number" + (unit.map { " of \($0)" } ?? "")
+            case (.duration, _): "neither a number of milliseconds nor a time such as 30s"
             case (.flag, .bool), (.text, .string), (.exchange, .string): nil
             case (.flag, _): "neither true nor false"
             case (.oneOf(let words), .string(let word)) where words.contains(word): nil
@@ -37,6 +41,17 @@ package struct KnownSettings: Sendable {
             case (.age, .string(let text)) where Self.isAge(text): nil
             case (.age, _): "not an age such as 7D or 12h"
             case (.text, _), (.exchange, _): "not a string"
+            }
+        }
+
+        /// The value that the broker takes for a time such as `30s` or `1d`; nil if the text needs no conversion.
+        func value(ofTime text: String) -> JSONValue? {
+            guard let seconds = Int(secondsIn: text) else { return nil }
+            return switch self {
+            case .duration: .integer(seconds * 1_000)
+            // RabbitMQ writes days with a capital letter.
+            case .age: .string(text.replacing("d", with: "D"))
+            case .number, .flag, .oneOf, .text, .exchange: nil
             }
         }
 
@@ -48,12 +63,12 @@ package struct KnownSettings: Sendable {
 
     package var kinds: [String: Kind] = [:]
 
-    private static let milliseconds = Kind.number(atLeast: 0, unit: "milliseconds")
+    private static let milliseconds = Kind.duration(atLeast: 0)
     private static let bytes = Kind.number(atLeast: 0, unit: "bytes")
 
     /// Settings that are policy keys and, with the prefix `x-`, also queue arguments.
     private static let common: [String: Kind] = [
-        "message-ttl": milliseconds, "expires": .number(atLeast: 1, unit: "milliseconds"),
+        "message-ttl": milliseconds, "expires": .duration(atLeast: 1),
         "max-length": .number(atLeast: 0), "max-length-bytes": bytes,
         "overflow": .oneOf(["drop-head", "reject-publish", "reject-publish-dlx"]),
         "dead-letter-exchange": .exchange, "dead-letter-routing-key": .text,
@@ -102,8 +117,11 @@ package struct KnownSettings: Sendable {
     @Sendable private func unit(of text: String) -> String? {
         let lastWord = text.split(separator: " ", omittingEmptySubsequences: false).last ?? ""
         let name = String(lastWord.prefix { $0 != "=" })
-        if case .number(_, let unit?)? = kinds[name] { return "\(name) is in \(unit)" }
-        return nil
+        return switch kinds[name] {
+        case .number(_, let unit?): "\(name) is in \(unit)"
+        case .duration: "\(name) is in milliseconds, or a time such as 30s"
+        default: nil
+        }
     }
 
     /// The completions for a field of settings: first `name=`, and then the values that this setting accepts.

@@ -18,6 +18,8 @@ package struct BlastRadius: Sendable {
     package var objects: [String] = []
     /// The harm to the order's own targets; see ``consequences``.
     var ownConsequences: [Consequence: Consequence.Extent] = [:]
+    /// What else happens to the order's own targets, besides what ``describe`` says.
+    var ownImpacts: [Impact] = []
     /// What the change does to other objects and their messages.
     package var effects: SideEffects
     /// What may be lost, delayed or duplicated, in whole sentences.
@@ -50,14 +52,25 @@ package struct BlastRadius: Sendable {
 
     /// Describes what the change will do, including how old the figures may be at `now`.
     package func sentences(at now: Duration) -> [String] {
-        let main = describe(age(at: now))
-        // A short screen drops the last sentences, so the side effects, which the user does not expect, come early.
-        return main.prefix(1) + sideEffectSentences + main.dropFirst()
+        let (decision, remarks) = description(at: now)
+        return [decision].compactMap { $0 } + impacts.map(\.sentence) + remarks
+    }
+
+    /// The sentence that says what the user decides, and the remarks that follow the ``impacts``.
+    package func description(at now: Duration) -> (decision: String?, remarks: [String]) {
+        let sentences = describe(age(at: now))
+        return (sentences.first, Array(sentences.dropFirst()))
+    }
+
+    /// Every consequence of the decision.
+    package var impacts: [Impact] {
+        let risks = (warnings + effects.planWarnings).map { Impact(.risk, .now, $0) }
+        return risks + effects.impacts + ownImpacts
     }
 
     private func age(at now: Duration) -> String {
         let sinceReading = max(.zero, now - readAt)
-        guard statisticsInterval > .zero else { return "\(Figures.age(sinceReading)) old" }
+        guard statisticsInterval > .zero else { return "checked \(Figures.age(sinceReading)) ago" }
         // An object reports its figures once in each interval, and the broker collects the reports just as often.
         return "statistics up to \(Figures.age(sinceReading + statisticsInterval * 2)) old"
     }

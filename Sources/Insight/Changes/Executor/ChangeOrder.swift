@@ -91,6 +91,10 @@ package struct ChangeOrder: Sendable {
         package var button: String?
         /// The title of the confirmation; nil for the verb and the noun.
         package var question: String?
+        /// What the user asks for, if it is not the verb and the noun; see ``request``.
+        var customRequest: String?
+        /// What the user asks for, such as "purge the queue".
+        package var request: String { customRequest ?? "\(verb) the \(noun)" }
         /// Whether the target is a queue.
         package private(set) var isAboutQueue = false
 

@@ -5,7 +5,7 @@ import WarrenTopology
 extension ChangeOrder {
     package static func bind(_ binding: BindingInfo) -> ChangeOrder {
         ChangeOrder(
-            words: Words(verb: "bind", inProgress: "Binding", noun: "binding", title: binding.title),
+            words: .binding(binding, verb: "bind", inProgress: "Binding", meaning: "add"),
             target: binding.destinationID, operations: [.bind(binding)],
             logged: binding.logged,
             perform: { clients throws(EndpointError) in
@@ -16,7 +16,7 @@ extension ChangeOrder {
 
     package static func unbind(_ binding: BindingInfo) -> ChangeOrder {
         ChangeOrder(
-            words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
+            words: .binding(binding, verb: "unbind", inProgress: "Unbinding", meaning: "remove"),
             target: binding.destinationID, operations: [.unbind(binding)],
             logged: binding.logged,
             readBlastRadius: { source, _ throws(EndpointError) in
@@ -56,5 +56,15 @@ extension BindingInfo {
         let pairs = arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         let argumentsClause = pairs.isEmpty ? "" : " and \(pairs.joined(separator: " "))"
         return "Messages \(key)\(argumentsClause) no longer go from \(source) to \(destination)."
+    }
+}
+
+extension ChangeOrder.Words {
+    /// `meaning` replaces the verb wherever the noun follows it, because nobody says "bind the binding".
+    fileprivate static func binding(_ binding: BindingInfo, verb: String, inProgress: String, meaning: String) -> Self {
+        var words = Self(verb: verb, inProgress: inProgress, noun: "binding", title: binding.title)
+        words.question = "\(meaning.capitalizedFirst) binding?"
+        words.customRequest = "\(meaning) the binding"
+        return words
     }
 }

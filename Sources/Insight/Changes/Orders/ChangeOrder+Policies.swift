@@ -12,7 +12,10 @@ extension ChangeOrder {
                 "pattern": .string(policy.pattern), "apply_to": .string(policy.appliesTo),
                 "priority": .integer(policy.priority), "definition": .object(policy.definition),
             ],
-            readBlastRadius: { _, _ in BlastRadius { age in ["Applies at once: \(policy.settings) (\(age))."] } },
+            readBlastRadius: { _, effects in
+                let reach = policy.reach(queueCount: effects.queuesUnderSetPolicies)
+                return BlastRadius { age in ["Applies \(policy.settings) to \(reach) (\(age))."] }
+            },
             perform: { clients throws(EndpointError) in
                 if policy.isOperator {
                     try await clients.endpoint.configuring.set([.operatorPolicy(policy)])
@@ -87,6 +90,16 @@ extension PolicyInfo {
     /// The policy's definition as `key=value` pairs, sorted by key.
     package var settings: String {
         definition.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
+    }
+
+    /// What the policy applies to, such as "22 queues". `queueCount` is nil if it is unknown.
+    fileprivate func reach(queueCount: Int?) -> String {
+        let queues = queueCount?.counting("queue") ?? "an unknown number of queues"
+        return switch appliesTo {
+        case "exchanges": "the matching exchanges"
+        case "all" where !isOperator: "\(queues) and the matching exchanges"
+        default: queues
+        }
     }
 
     fileprivate var fields: [String: JSONValue] {

@@ -19,6 +19,9 @@ package struct NewQueue: Sendable {
 
         /// A durable queue of the default type, without arguments.
         package init(_ id: QueueID) { self.id = id }
+
+        /// The seconds in a ``messageTTL`` as the user writes it: "30s", "5m", "2h", "1d", or a number of seconds.
+        package static func seconds(in text: String) -> Int? { Int(text) ?? Int(secondsIn: text) }
     }
 
     /// One of the ``Options``. The raw value is its name in an error message.

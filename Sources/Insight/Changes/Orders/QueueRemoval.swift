@@ -199,13 +199,15 @@ extension BlastRadius {
                     ? "\(ready.text.capitalizedFirst) ready will be deleted (\(age))."
                     : "All ready messages will be deleted; the broker has not reported their number yet."
             ]
-            let opening = broker.has(.purgesHeldMessages) ? "Also deleted" : "May also delete"
-            if heldBack > 0 { sentences.append("\(opening): \(heldBackText(heldBack, in: queues))") }
             if unacked.exact != 0 {
                 let subject = unacked.exact.map { "\($0.grouped) unacked" } ?? "Any unacked messages"
                 sentences.append("\(subject) stay with their consumers and may be requeued.")
             }
             return sentences + remarks
+        }
+        if heldBack > 0 {
+            let opening = broker.has(.purgesHeldMessages) ? "Also deleted" : "May also delete"
+            radius.ownImpacts.append(Impact(.loss, .now, "\(opening): \(heldBackText(heldBack, in: queues))"))
         }
         for queue in queues { radius.ownConsequences[.purge(queue.id)] = .init(messages: loss(of: queue)) }
         return radius
@@ -233,17 +235,19 @@ extension BlastRadius {
             var sentences = [
                 "Deletes the \(isOne ? "queue" : "queues") with \(ready.text) ready and \(unacked.text) unacked (\(age))."
             ]
-            if heldBack > 0 { sentences.append("Also deleted: \(heldBackText(heldBack, in: queues))") }
-            if consumers > 0 {
-                sentences.append(
-                    consumers == 1 ? "1 consumer is cancelled." : "\(consumers.grouped) consumers are cancelled.")
-            }
-            sentences += remarks
             if queues.contains(where: { $0.durable == true }) {
                 sentences.append("\(isOne ? "Its" : "Their") messages cannot be restored.")
             }
             return sentences
         }
+        if heldBack > 0 {
+            radius.ownImpacts.append(Impact(.loss, .now, "Also deleted: \(heldBackText(heldBack, in: queues))"))
+        }
+        if consumers > 0 {
+            let cancellation = "\(consumers.counting("consumer")) \(consumers == 1 ? "is" : "are") cancelled."
+            radius.ownImpacts.append(Impact(.risk, .now, cancellation))
+        }
+        radius.ownImpacts += remarks.map { Impact(.risk, .now, $0) }
         for queue in queues {
             radius.undos[queue.id] = .declaring(queue, bindings: effects.bindings, exchanges: effects.exchanges)
             // A queue with consumers is empty only for moments, so its messages count as growth, which asks only once.

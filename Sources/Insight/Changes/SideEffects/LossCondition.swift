@@ -67,10 +67,33 @@ package struct LossCondition: Hashable, Comparable, Sendable {
         return isTooLarge ? .max : milliseconds
     }
 
-    func sentence(about names: String) -> String {
-        let amount = threshold.counting(
-            [.dropsBeyondMessages, .refusesBeyondMessages].contains(kind) ? "message" : "byte")
+    /// Whether the messages are gone, rather than refused or dead-lettered.
+    var destroysMessages: Bool {
+        ![.refusesBeyondMessages, .refusesBeyondBytes, .deadLettersAfterMilliseconds].contains(kind)
+    }
+
+    /// The threshold of a limit on the length or the size, with its unit.
+    private var amount: String {
+        threshold.counting([.dropsBeyondMessages, .refusesBeyondMessages].contains(kind) ? "message" : "byte")
+    }
+
+    func headline(about names: [String]) -> String {
+        let queues = names.namedOrCounted(as: isRetention ? "stream" : "queue")
         return switch kind {
+        case .dropsBeyondMessages, .dropsBeyondBytes: "Beyond \(amount), old messages are dropped from \(queues)."
+        case .refusesBeyondMessages, .refusesBeyondBytes:
+            "Beyond \(amount), \(queues) will refuse publishes, which may be lost."
+        case .dropsRejected: "Rejected messages are dropped from \(queues)."
+        case .deletedAfterMilliseconds:
+            "After \(threshold.asDuration) without use, \(queues) will be deleted with all messages."
+        case .dropsAfterMilliseconds, .deadLettersAfterMilliseconds, .dropsAfterFailures, .retainsBytes,
+            .retainsMilliseconds:
+            sentence(about: queues)
+        }
+    }
+
+    func sentence(about names: String) -> String {
+        switch kind {
         case .dropsBeyondMessages, .dropsBeyondBytes:
             "Messages will be dropped from the head of \(names) beyond a limit of \(amount)."
         case .refusesBeyondMessages, .refusesBeyondBytes:

@@ -371,6 +371,7 @@ struct SideEffectFinder {
         try findLinksWithNewPolicy(in: vhost, before: before, after: after)
         try warnOfReplacedExchangePolicies(in: vhost, before: before, after: after)
         try warnOfShards(in: vhost, before: before, after: after)
+        try countQueuesUnderSetPolicies(in: vhost, after: after)
         var newlyLimitedQueues: [(QueueID, QueueRules)] = []
         var newDeadLetterSources: [QueueID] = []
         // Skip queues that are being converted, because their conversion plans describe the effects.
@@ -379,7 +380,7 @@ struct SideEffectFinder {
             let old = before.choice(for: queue)
             let new = after.choice(for: queue)
             guard old.definition != new.definition else { continue }
-            warnIfReplaced(old.policy, by: new.policy, on: queue.id)
+            warnIfReplaced(old.policy, by: new.policy, on: queue.id, noun: "queue")
             let losesMirrors = old.definition["ha-mode"] != nil && new.definition["ha-mode"] == nil
             if losesMirrors { warn(.mirrorsEnd, of: queue.name) }
             warnIfNewlyApplied(new.policy, to: queue, replacing: replacedMirrorPolicies)
@@ -410,6 +411,13 @@ struct SideEffectFinder {
         }
     }
 
+    /// Counts the queues that a policy which is set will apply to, unless a pattern cannot be evaluated.
+    private mutating func countQueuesUnderSetPolicies(in vhost: String, after: PolicyIndex) throws(Part) {
+        guard after.ignoredPolicies.isEmpty else { return }
+        let count = try topology.queues(in: vhost).count { after.policies(of: $0).contains(where: edits.replaces) }
+        effects.queuesUnderSetPolicies = (effects.queuesUnderSetPolicies ?? 0) + count
+    }
+
     /// Warns if a stream's policies change, and its size or age limit stays. An idle stream can exceed such a limit, and
     /// any change of its policies can make RabbitMQ apply it.
     private mutating func warnOfOverdueSegments(
@@ -434,7 +442,8 @@ struct SideEffectFinder {
             let keys = before.definition(exchange.policy, in: vhost).keys
             let setsFederation = keys.contains { $0.hasPrefix(Forwarders.upstreamComponent) }
             guard keys.contains("alternate-exchange") || setsFederation else { continue }
-            warnIfReplaced(exchange.policy, by: after.matching(exchange.id, .exchange)?.name, on: exchange.id)
+            warnIfReplaced(
+                exchange.policy, by: after.matching(exchange.id, .exchange)?.name, on: exchange.id, noun: "exchange")
         }
     }
 
@@ -463,11 +472,11 @@ struct SideEffectFinder {
     }
 
     /// Warns that a different policy now applies to an object, unless the old policy is one that the user is changing.
-    private mutating func warnIfReplaced(_ old: String?, by new: String?, on object: ObjectID) {
+    private mutating func warnIfReplaced(_ old: String?, by new: String?, on object: ObjectID, noun: String) {
         guard let old, old != new else { return }
         let oldPolicyKey = TopologyEdits.PolicyKey(id: ObjectID(vhost: object.vhost, name: old), isOperator: false)
         let isOldPolicyEdited = edits.policies[oldPolicyKey] != nil
-        if !isOldPolicyEdited { warn(.policyReplaced(old), of: object.name) }
+        if !isOldPolicyEdited { warn(.policyReplaced(old, noun: noun), of: object.name) }
     }
 
     /// Warns of each condition under which a queue will give up messages that it keeps now.

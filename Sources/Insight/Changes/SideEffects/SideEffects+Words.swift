@@ -4,64 +4,79 @@ import WarrenManagementModel
 import WarrenTopology
 
 extension SideEffects {
-    /// The side effects in whole sentences. The worst come first, because a short screen cuts off the last ones.
-    package var sentences: [String] {
+    /// The side effects in whole sentences, the worst first.
+    package var sentences: [String] { impacts.map(\.sentence) }
+
+    var impacts: [Impact] {
         let droppingOverflows = overflows.filter { !$0.value.isDeadLettered }
-        let parts: [[String]] = [
-            backlogSentences,
-            Self.deletionSentence(exclusiveQueues, "exclusive queue"),
-            Self.deletionSentence(autoDeleteQueues, "auto-delete queue"),
-            sentence(counting: deletedDeadLetters) { total, names in
+        let parts: [[Impact]] = [
+            backlogImpacts,
+            Self.deletion(of: exclusiveQueues, "exclusive queue"),
+            Self.deletion(of: autoDeleteQueues, "auto-delete queue"),
+            impact(.loss, counting: deletedDeadLetters) { total, names in
                 "Deletes \(total) waiting to be dead-lettered from \(names)."
             },
-            sentence(counting: droppingOverflows.mapValues(\.count)) { total, names in
+            impact(.loss, counting: droppingOverflows.mapValues(\.count)) { total, names in
                 "A length limit drops \(total) from the head of \(names)."
             },
-            sentence(counting: overflows.filter(\.value.isDeadLettered).mapValues(\.count)) { total, names in
-                "A length limit dead-letters \(total) from the head of \(names)."
+            impact(.risk, counting: overflows.filter(\.value.isDeadLettered).mapValues(\.count)) { total, names in
+                "A length limit dead-letters \(total) from \(names)."
             },
-            sentence(counting: refusedDeadLetters) { total, names in
+            impact(.loss, counting: refusedDeadLetters) { total, names in
                 "A full queue rejects dead letters: \(total) sent to \(names)."
             },
-            sentence(counting: deadLetters) { total, names in "Dead-letters \(total) to \(names)." },
-            Self.deletionSentence(exchanges.map(\.name), "auto-delete exchange"),
-            warnings.sorted { $0.key < $1.key }.map { $0.key.sentence(about: Figures.some($0.value.sorted())) },
-            Self.sentences(for: findings + expectedFindings),
-            mayResend.isEmpty ? [] : ["Messages in flight may arrive twice: \(Figures.some(mayResend.sorted()))."],
-            Self.deletionSentence(bindings.map { "\($0.source) → \($0.destination)" }, "binding"),
-            notChecked.isEmpty ? [] : ["Not checked: \(Figures.some(notChecked.sorted()))."],
+            impact(.note, counting: deadLetters) { total, names in "Dead-letters \(total) to \(names)." },
+            Self.deletion(.risk, of: exchanges.map(\.name), "auto-delete exchange"),
+            warnings.sorted { $0.key < $1.key }.map { $0.key.impact(on: $0.value.sorted()) },
+            Self.impacts(of: findings + expectedFindings),
+            Self.impact(.risk, listing: mayResend.sorted(), after: "Messages in flight may arrive twice"),
+            Self.deletion(.note, of: bindings.map { "\($0.source) → \($0.destination)" }, "binding"),
+            notChecked.isEmpty ? [] : [Impact(.risk, .now, "Not checked: \(Figures.some(notChecked.sorted())).")],
         ]
         return parts.flatMap { $0 }
     }
 
-    /// One sentence about the number of messages in `counts`, or no sentence if `counts` is empty. `wording` gets the
-    /// total, such as "about 30 messages", and the names of the queues.
-    private func sentence(counting counts: [QueueID: Int], _ wording: (_ total: String, _ names: String) -> String)
-        -> [String]
-    {
+    /// One impact about the number of messages in `counts`, or none if `counts` is empty. `wording` gets the total,
+    /// such as "about 30 messages", and the names of the queues.
+    private func impact(
+        _ severity: Impact.Severity, counting counts: [QueueID: Int],
+        _ wording: (_ total: String, _ names: String) -> String
+    ) -> [Impact] {
+        guard !counts.isEmpty else { return [] }
         // One estimated overflow makes every total an estimate, because dead letters may come from that overflow.
         let estimatePrefix = overflows.values.allSatisfy(\.isExact) ? "" : "about "
         // Queues with equal counts are sorted by their IDs.
         let largestFirst = counts.sorted { $0.value == $1.value ? $0.key < $1.key : $0.value > $1.value }
         let names = largestFirst.map { $0.key.name + (counts.count > 1 ? " (\($0.value.grouped))" : "") }
         let total = estimatePrefix + Array(counts.values).saturatedSum.counting("message")
-        return counts.isEmpty ? [] : [wording(total, Figures.some(names))]
+        let headline = wording(total, names.namedOrCounted(as: "queue"))
+        return [Impact(severity, .now, wording(total, Figures.some(names)), headline: headline)]
     }
 
-    private static func deletionSentence(_ queues: [QueueInfo], _ noun: String) -> [String] {
+    /// A fact followed by names, which the headline leaves out if they are many; none if `names` is empty.
+    private static func impact(_ severity: Impact.Severity, listing names: [String], after fact: String) -> [Impact] {
+        guard !names.isEmpty else { return [] }
+        let headline = names.fitHeadline ? nil : fact + "."
+        return [Impact(severity, .now, "\(fact): \(Figures.some(names)).", headline: headline)]
+    }
+
+    private static func deletion(of queues: [QueueInfo], _ noun: String) -> [Impact] {
         let counts = queues.compactMap(\.messages)
         let messages =
             counts.count < queues.count ? "an unknown number of messages" : counts.saturatedSum.counting("message")
-        return deletionSentence(queues.map(\.name), noun, " with \(messages)")
+        let areEmpty = queues.allSatisfy { $0.messages == 0 }
+        return deletion(areEmpty ? .risk : .loss, of: queues.map(\.name), noun, " with \(messages)")
     }
 
-    /// A sentence such as "Also deletes 2 bindings: …", or no sentence if `names` is empty.
-    private static func deletionSentence(_ names: [String], _ noun: String, _ contents: String = "") -> [String] {
-        names.isEmpty ? [] : ["Also deletes \(names.count.counting(noun))\(contents): \(Figures.some(names))."]
+    /// An impact such as "Also deletes 2 bindings: …", or none if `names` is empty.
+    private static func deletion(
+        _ severity: Impact.Severity, of names: [String], _ noun: String, _ contents: String = ""
+    ) -> [Impact] {
+        impact(severity, listing: names, after: "Also deletes \(names.count.counting(noun))\(contents)")
     }
 
-    /// The sentences about deleted backlogs: one for all federation links, and one for all shovels.
-    private var backlogSentences: [String] {
+    /// The deleted backlogs: one impact for all federation links, and one for all shovels.
+    private var backlogImpacts: [Impact] {
         let links = backlogs.filter { $0.forwarder.kind != .shovel }
         let shovels = backlogs.filter { $0.forwarder.kind == .shovel }.map(\.forwarder.id.name)
         var sentences: [String] = []
@@ -73,7 +88,7 @@ extension SideEffects {
                 "The temporary queue of the shovel \(Figures.some(shovels)) is deleted. Messages in it, and those published meanwhile, are lost."
             )
         }
-        return sentences
+        return sentences.map { Impact(.loss, .now, $0) }
     }
 
     private static func sentence(forLinkBacklogs links: [Backlog]) -> String {
@@ -88,18 +103,67 @@ extension SideEffects {
             "The backlog on the upstream will be deleted (\(messages))\(condition): \(Figures.some(names)). Nothing is kept for a link while it is stopped."
     }
 
-    /// One sentence for each audit rule, which describes the rule's first finding and counts the others.
-    private static func sentences(for findings: [Finding]) -> [String] {
+    /// One impact for each audit rule. Its sentence describes the rule's first finding, and counts the others.
+    private static func impacts(of findings: [Finding]) -> [Impact] {
         findings.uniqued(on: \.rule).map { finding in
-            let otherCount = findings.count { $0.rule == finding.rule } - 1
-            let others = Figures.andMore(otherCount)
-            return "New audit finding for \(finding.subject.title)\(others): \(finding.loss)"
+            let alike = findings.filter { $0.rule == finding.rule }
+            let subjects = finding.subject.title + Figures.andMore(alike.count - 1)
+            let areOfOneKind = alike.allSatisfy { $0.subject.kind == finding.subject.kind }
+            let noun = areOfOneKind ? finding.subject.kind.rawValue : "object"
+            let counted = alike.count == 1 ? subjects : alike.count.counting(noun)
+            let isCritical = alike.contains { $0.severity == .critical }
+            return Impact(
+                isCritical ? .loss : .risk, .later, "New audit finding for \(subjects): \(finding.loss)",
+                headline: "Audit of \(counted): \(finding.rule.summary)")
         }
     }
 }
 
 extension SideEffects.Warning {
-    fileprivate func sentence(about names: String) -> String {
+    fileprivate func impact(on names: [String]) -> Impact {
+        let headline = headline(about: names)
+        return Impact(gravity.severity, gravity.timing, sentence(about: Figures.some(names)), headline: headline)
+    }
+
+    private var gravity: (severity: Impact.Severity, timing: Impact.Timing) {
+        switch self {
+        case .automaticAcks, .returnAtDeliveryLimit, .linkWithoutQueue: (.loss, .now)
+        case .shovelDrops, .deadLettersLimited, .shardsUnbound, .deadLettersLost, .alternateLost, .unroutableTaken:
+            (.loss, .later)
+        case .shovelStalls, .shovelFeedsConversion, .shovelDrains, .inFlightLost, .permissionWithdrawn, .unknownOwner,
+            .unknownConsumers, .unknownCount, .unknownPattern, .unknownRoute, .starved, .rehashedOnRing,
+            .rehashedByModulus, .historyReplayed, .unknownExchangeType, .partition, .retentionAppliedAgain,
+            .atLeastOnceEnds, .mirrorsEnd, .appliesToQuorumQueues:
+            (.risk, .now)
+        case .shovelRedeclares, .shovelMayLoseTarget, .defaultQueueType, .shardsStranded: (.risk, .later)
+        case .policyReplaced: (.note, .now)
+        case .backlogKeepsExpiry: (.note, .later)
+        case .newLoss(let condition):
+            (condition.destroysMessages ? .loss : .risk, condition.isRetention ? .now : .later)
+        }
+    }
+
+    /// The sentence without its explanation, and with the number of queues in place of many names.
+    private func headline(about names: [String]) -> String {
+        let queues = names.namedOrCounted(as: "queue")
+        return switch self {
+        case .automaticAcks: "Unprocessed messages from \(queues) are lost, not requeued."
+        case .returnAtDeliveryLimit: "Messages at the delivery limit are dropped from \(queues)."
+        case .deadLettersLost: "Dead letters are dropped from \(queues): no dead-letter exchange."
+        case .backlogKeepsExpiry: "The new TTL does not apply to the messages already in \(queues)."
+        case .mirrorsEnd: "The messages of \(queues) lose their mirrors."
+        case .newLoss(let condition): condition.headline(about: names)
+        case .policyReplaced(_, let noun): sentence(about: names.namedOrCounted(as: noun))
+        case .alternateLost: sentence(about: names.namedOrCounted(as: "exchange"))
+        case .deadLettersLimited, .defaultQueueType, .unknownOwner, .unknownConsumers, .unknownCount, .atLeastOnceEnds,
+            .appliesToQuorumQueues:
+            sentence(about: queues)
+        // The others are about few objects, and each of their clauses is a consequence.
+        default: sentence(about: Figures.some(names))
+        }
+    }
+
+    private func sentence(about names: String) -> String {
         switch self {
         case .automaticAcks:
             "Messages from \(names) are consumed with automatic acks. Those that were sent but not processed yet are lost, not requeued."
@@ -159,7 +223,7 @@ extension SideEffects.Warning {
         case .mirrorsEnd: "These queues lose their mirrors, so their messages are then on one node only: \(names)."
         case .appliesToQuorumQueues:
             "Without ha-mode, the policy's other settings also apply to these quorum queues: \(names)."
-        case .policyReplaced(let policy): "The policy \(policy) no longer applies to \(names)."
+        case .policyReplaced(let policy, _): "The policy \(policy) no longer applies to \(names)."
         }
     }
 }

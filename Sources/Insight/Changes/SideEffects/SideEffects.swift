@@ -46,7 +46,7 @@ package struct SideEffects: Hashable, Sendable {
         case atLeastOnceEnds
         case mirrorsEnd
         case appliesToQuorumQueues
-        case policyReplaced(String)
+        case policyReplaced(String, noun: String)
     }
 
     /// The queues that are deleted because the connection that owns them is closed.
@@ -82,6 +82,8 @@ package struct SideEffects: Hashable, Sendable {
     package var conversionStage: ConversionPlan.Stage?
     /// Whether a plain "yes" is not enough to confirm, because a plan gives up a safeguard against losing messages.
     package var needsOwnConfirmation = false
+    /// The number of queues that are under a policy which the changes set; nil if that was not worked out.
+    var queuesUnderSetPolicies: Int?
     /// The warnings and critical findings that the audit would add.
     var findings: [Finding] = []
     /// The audit warnings that the user should expect, because they follow from the settings chosen for a new queue.
@@ -102,12 +104,10 @@ package struct SideEffects: Hashable, Sendable {
         // fields are empty.
         let harmless = SideEffects(
             mayResend: mayResend, planDetails: planDetails, conversionStage: conversionStage,
+            queuesUnderSetPolicies: queuesUnderSetPolicies,
             expectedFindings: expectedFindings, notChecked: notChecked)
         return self == harmless
     }
-
-    /// Whether the side effects go beyond removing bindings and exchanges, so that a dialog should highlight them.
-    package var endangersMessages: Bool { mayDestroyMessages || !warnings.isEmpty || !findings.isEmpty }
 
     /// Whether the side effects destroy messages whose number is unknown.
     package var losesUncountedMessages: Bool { mayLoseMany || backlogs.contains { $0.count == nil } }

@@ -330,7 +330,7 @@ func actionMenu() throws {
     var state = try Fixture.console(rows: 40, monitor: Fixture.objects())
     _ = state.press(["a"])
     let text = state.render().text
-    #expect(text.contains("Actions on invoices") && text.contains("purge the queue's ready messages"))
+    #expect(text.contains("Actions on queue invoices") && text.contains("purge the queue's ready messages"))
     let actions = (state.dialog as? ActionMenu)?.actions ?? []
     #expect(Set(actions).isDisjoint(with: [.declareQueue, .filter, .nextTheme, .quit]) && actions.contains(.copy))
     _ = state.press([.enter])

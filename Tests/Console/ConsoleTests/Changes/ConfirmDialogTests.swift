@@ -163,19 +163,20 @@ func rereading() {
     let radius = radius(queue(ready: 28_412, unacked: 50), readAt: .seconds(3))
     #expect(
         radius.sentences(at: .seconds(6)) == [
-            "28,412 ready will be deleted (3.0s old).", "50 unacked stay with their consumers and may be requeued.",
+            "28,412 ready will be deleted (checked 3.0s ago).",
+            "50 unacked stay with their consumers and may be requeued.",
         ])
 }
 
 @Test(
     "clearing a policy says for which queues it counts, and of how many that is known",
     arguments: [
-        ([], 9, "It applies to no queue (out of 9; 3.0s old)."),
-        (["a"], 9, "It applies to 1 queue (out of 9; 3.0s old): a."),
-        (["a", "b", "c", "d", "e"], 9, "It applies to 5 queues (out of 9; 3.0s old): a, b, c, d, e."),
+        ([], 9, "It applies to no queue (out of 9; checked 3.0s ago)."),
+        (["a"], 9, "It applies to 1 queue (out of 9; checked 3.0s ago): a."),
+        (["a", "b", "c", "d", "e"], 9, "It applies to 5 queues (out of 9; checked 3.0s ago): a, b, c, d, e."),
         (
             ["a", "b", "c", "d", "e", "f", "g"], 1200,
-            "It applies to 7 queues (out of 9 checked, 1,200 in total; 3.0s old): a, b, c, d, e and 2 more."
+            "It applies to 7 queues (out of 9 checked, 1,200 in total; checked 3.0s ago): a, b, c, d, e and 2 more."
         ),
     ])
 func policyRadius(queues: [String], total: Int, counted: String) throws {
@@ -183,7 +184,7 @@ func policyRadius(queues: [String], total: Int, counted: String) throws {
     let reading = PolicyReach(policy: policy, queues: queues, readCount: 9, total: total)
     let ends = "These settings are removed: max-length=100000 overflow=reject-publish."
     let next = queues.isEmpty ? [] : ["If another policy matches, that one applies instead."]
-    #expect(reading.sentences(age: "3.0s old") == [counted, ends] + next)
+    #expect(reading.sentences(age: "checked 3.0s ago") == [counted, ends] + next)
 }
 
 @Test("a deletion may be bound to conditions for classic queues only")

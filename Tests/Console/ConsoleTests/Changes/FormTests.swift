@@ -81,11 +81,12 @@ func acceptedForm(result: Result<OrderResult, EndpointError>) throws {
     "arguments are checked before they are sent",
     arguments: [
         ("x-delivery-limit=3,", "x-delivery-limit: '3,' is not a whole number"),
-        ("x-message-ttl=60s", "x-message-ttl: '60s' is not a whole number of milliseconds"),
+        ("x-message-ttl=60x", "x-message-ttl: '60x' is neither a number of milliseconds nor a time such as 30s"),
+        ("x-expires=0s", "x-expires: '0s' is less than 1"),
         ("x-expires=0", "x-expires: '0' is less than 1"),
         ("x-overflow=drop", "x-overflow: 'drop' is not one of drop-head, reject-publish, reject-publish-dlx"),
         ("x-single-active-consumer=yes", "x-single-active-consumer: 'yes' is neither true nor false"),
-        ("x-max-age=7d", "x-max-age: '7d' is not an age such as 7D or 12h"),
+        ("x-max-age=7w", "x-max-age: '7w' is not an age such as 7D or 12h"),
         ("x-max-age=", "x-max-age: '' is not an age such as 7D or 12h"),
         ("max-length=5", "unknown name max-length. Did you mean x-max-length?"),
         ("x-max-lenght=5", "unknown name x-max-lenght. Did you mean x-max-length?"),
@@ -199,4 +200,41 @@ func newRowIsSelected(hasMoved: Bool) throws {
     if hasMoved { _ = state.press(["j"]) }
     _ = state.update(.monitor(Fixture.objects { $0.queues.value?.items.append(Fixture.stub("jobs")) }), at: state.now)
     #expect(state.queues.selection?.name == (hasMoved ? "orders.eu" : "jobs"))
+}
+
+@Test("a duration in the arguments can have a unit, and is sent as the broker expects it")
+func durationsInArguments() throws {
+    let text = "x-message-ttl=30s x-expires=1d x-consumer-timeout=250 x-max-age=7d note=5m"
+    let expected: [String: JSONValue] = [
+        "x-message-ttl": 30_000, "x-expires": 86_400_000, "x-consumer-timeout": 250, "x-max-age": "7D", "note": "5m",
+    ]
+    #expect(try Form.arguments(text, field: .arguments, known: .queueArguments) == expected)
+}
+
+@Test("the message TTL of a new queue can have a unit", arguments: ["2h", "120m", "7200s", "7200"])
+func messageTTLWithUnit(text: String) throws {
+    var state = try Fixture.console(monitor: Fixture.objects())
+    state.enter(text: "cjobs")
+    _ = state.press(Array(repeating: .tab, count: 5))
+    state.enter(text: text)
+    #expect(state.form?.summary == ["Creates jobs with x-message-ttl=7200000."])
+}
+
+@Test("a form's fields come first, and do not move while its preview and its errors change", arguments: [24, 36, 55])
+func fieldsStayInPlace(rows: Int) throws {
+    var state = try Fixture.console(monitor: Fixture.objects())
+    state.size = Size(columns: 120, rows: rows)
+    func place() throws -> [Int] {
+        let row = try #require(state.lines.firstIndex { $0.contains("╭ Declare a queue") })
+        #expect(state.lines[row + 1].contains(#/│[ >]name /#))
+        let column = try #require(state.lines[row + 4].firstRange(of: "dead-letter queue")).lowerBound
+        return [row, state.lines[row + 4][..<column].count]
+    }
+    _ = state.press(["c"])
+    let first = try place()
+    _ = state.press([.enter])
+    #expect(try state.shows("! a queue") && place() == first)
+    state.enter(text: "jobs")
+    _ = state.press([.tab, .tab, .tab, " "])
+    #expect(try state.shows("Creates jobs.dlq") && place() == first)
 }

@@ -126,25 +126,26 @@ private let impossible = [
 ]
 
 @Test(
-    "what cannot be done is greyed with its reason in the footer, the menu, the help, the commands and by its key",
+    "what cannot be done is not in the footer, the menu or the help; a search, its command and its key give the reason",
     arguments: impossible)
-private func greyed(_ case: Impossible) throws {
+private func leftOut(_ case: Impossible) throws {
     var state = try `case`.state()
     let action = `case`.action
     #expect(action.places.contains(state.keyScope))
     #expect(!Footer(state, width: 1_000).left.contains { $0.label == action.label })
 
-    let barred = HelpScreen.lines(for: state, width: 190).compactMap {
+    let help = HelpScreen.lines(for: state, width: 190)
+    #expect(!help.contains { if case .item(_, _, isBarred: true) = $0 { true } else { false } })
+    let barred = HelpScreen.lines(for: state, width: 190, matching: action.name).compactMap {
         if case .item(_, let text, isBarred: true) = $0 { text } else { nil }
     }
     #expect(barred.joined(separator: " ").contains(`case`.reason))
 
     var menu = state
     _ = menu.press(["a"])
-    // The menu has only the actions on the selection.
-    if action.needsSelection || action == .faultMenu {
-        #expect(menu.lines.contains { $0.contains(`case`.reason) }, "\(menu.lines.joined(separator: "\n"))")
-    }
+    #expect((menu.dialog as? ActionMenu)?.actions.contains(action) != true)
+    // A lock hides every change, so the menu says why.
+    if let refusal = state.changeRefusal { #expect(menu.shows("No changes: \(refusal.prefix(20))")) }
 
     var command = state
     _ = command.press([":"] + action.name.map { Key.character($0) })

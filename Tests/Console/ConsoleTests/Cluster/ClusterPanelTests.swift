@@ -262,7 +262,7 @@ func polledCluster() throws {
     let statuses = text.matches(of: /out .*?(\S+ s|down|none) +(\w+) │/).map { "\($0.1), \($0.2)" }
     #expect(
         statuses == ["down, down", "0.9–3.1 s, unknown", "none, unknown"], "without counters, nothing is called moving")
-    #expect(text.contains("by +2.0 invoices        rabbit@mq-3 elected"))
+    #expect(text.contains("+2.0s invoices        rabbit@mq-3 elected"))
 }
 
 @Test("a probe is started only by a person, after a question, where nothing records confirms and an address is known")

@@ -374,7 +374,7 @@ func lossStatus() throws {
     #expect(state.picture()[0].contains(" warren2 crashed 11:02:14.000 on purpose"))
 }
 
-@Test("the line of a loss counts the watched queues, and says so")
+@Test("the line of a loss counts only the watched queues, so it says \"at least\"")
 func lossLineOfSeveral() throws {
     var state = try FailoverFixture.console(now: 9_750, panel: .queues)
     var next = state.monitor
@@ -382,7 +382,7 @@ func lossLineOfSeveral() throws {
     timeline.events.append(FailoverFixture.event(3, .leaderLost, "warren2", queue: "invoices"))
     next.clusterLog.merge(timeline)
     _ = state.update(.monitor(next), at: next.time)
-    #expect(state.lines[22] == " ! orders.eu and 1 other watched queue lost their leaders: press 7")
+    #expect(state.lines[22] == " ! orders.eu and at least 1 other queue lost their leaders: press 7")
 }
 
 @Test("the menu of a node that is down begins at what can be done to it")

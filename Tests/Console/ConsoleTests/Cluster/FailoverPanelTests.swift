@@ -24,7 +24,7 @@ func crash() throws {
     #expect(lines[6].contains(/^│ mail classic +[▁▂▃▄▅▆▇█]{5}×{28} +down 6.9 s… │$/))
     #expect(lines[7].contains(/^│>orders.eu quorum +[▁▂▃▄▅▆▇█]{5}░[▁▂▃▄▅▆▇█]{27} +90 ms │$/))
     #expect(lines[8].contains(/^│ payments mirrored +[▁▂▃▄▅▆▇█]{5}░[▁▂▃▄▅▆▇█]{27} +150 ms │$/))
-    #expect(lines[9].hasPrefix("│ Still safe: 2 of 3 is a majority. Stopped: mail. If one more node fails,"))
+    #expect(lines[9].hasPrefix("│ mail is down. The other queues work: 2 of 3 is a majority. If one more"))
     #expect(
         lines[13...18].map { $0.split(whereSeparator: "│ ".contains).joined(separator: " ") } == [
             "+0.000 warren2 process died, links closed", "+0.002 orders.eu leader lost; 37 publishes wait",
@@ -57,7 +57,7 @@ func narrow() throws {
     #expect(lines[0] == " warren2 crashed 11:02:14…  demo lost 0")
     #expect(lines[1].hasPrefix(" mail C") && lines[1].hasSuffix("6.9 s…"))
     #expect(lines[2].hasPrefix(">orde….eu Q ") && lines[2].hasSuffix("90 ms"))
-    #expect(lines[4...] == [" Still safe. If one more node fails,", " orders.eu stops."])
+    #expect(lines[4...] == [" mail is down. If one more node fails,", " orders.eu stops."])
 }
 
 @Test(
@@ -71,7 +71,7 @@ func sizes(columns: Int, rows: Int) throws {
     state.glyphs = .ascii
     let ascii = state.render().degraded(to: .ascii)
     let mail = (0..<rows).map(ascii.line).first { $0.contains("mail") && $0.contains("6.9 s~") }
-    let payments = (0..<rows).map(ascii.line).first { $0.contains("150 ms") && !$0.contains("/cell") }
+    let payments = (0..<rows).map(ascii.line).first { $0.contains("150 ms") }
     #expect(mail?.contains("xxxx") == true && payments?.contains("!") == true)
     #expect(ascii.text.unicodeScalars.allSatisfy(\.isASCII) && !ascii.text.contains("?!"))
 }

@@ -225,7 +225,7 @@ struct ActionCheck {
         }
         let words: [Action: String] = [
             .declareQueue: "Declare a queue", .declareExchange: "Declare an exchange", .bind: "Bind invoices",
-            .publish: "Publish to the default exchange", .browse: "Look at the messages of invoices",
+            .publish: "Publish to the default exchange", .browse: "Browse the messages of invoices",
             .move: "Move messages of invoices", .setPolicy: "Set a policy", .editPolicy: "Set policy mirrored",
         ]
         #expect(form.title == words[action])

@@ -24,8 +24,9 @@ private enum KeysPage {
 
         To purge the queue `orders`, press `2`, select it and press `p`, or type `:purge orders`. Both ask for confirmation.
 
-        In the console, `?` lists the keys of the open panel, and `/` there searches all keys. `a` lists the actions on the
-        selection. A click on a hint in the last line presses its key. `:NAME` runs an action by its name, and many
+        In the console, `?` lists the keys that work at the moment. `/` there searches all keys, and says why one is
+        unavailable. `a` lists what can be done with the selection. A click on a hint in the last line presses its key.
+        `:NAME` runs an action by its name, and many
         actions also take the name of an object: `:purge orders`, `:tail events`. To change keys, write lines such as
         `purge: X` or `delete: [ctrl-x, F8]` to `~/.config/warren/keys.yaml`.
 

@@ -84,6 +84,13 @@ struct BodyFieldTests {
         #expect(state.shows("0 match"))
     }
 
+    @Test("a field of the body matches by the name above its column, without body.")
+    func fieldWithoutPrefix() throws {
+        var state = try orders()
+        _ = state.enter(text: "/customer.id=61098")
+        #expect(!state.shows("no message has the field") && state.feed?.log.rows.map(\.number) == [8])
+    }
+
     @Test("messages can be grouped by a property and by a field of the body")
     func grouping() throws {
         var log = try #require(try orders().feed?.log)

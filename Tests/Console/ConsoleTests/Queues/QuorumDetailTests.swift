@@ -44,7 +44,7 @@ private func delayedMessages() throws {
 @Test("purging and deleting count the delayed messages that they destroy")
 private func delayedAreDestroyed() {
     for radius in [BlastRadius.purging([retrying[0]]), .deleting([retrying[0]])] {
-        #expect(radius.lostMessages == 7 && radius.describe("")[1].contains(": 7 messages delayed"))
+        #expect(radius.lostMessages == 7 && radius.sentences(at: .zero)[1].contains(": 7 messages delayed"))
     }
 }
 

@@ -176,11 +176,11 @@ import WarrenTerminal
 
     @Test("a snapshot of the events has those of earlier runs")
     func snapshot() throws {
-        watch(0...10, events: [5: "you: purge queue"])
+        watch(0...10, events: [5: "you asked to purge the queue"])
         var settings = try Fixture.console().settings
         settings.history = history()
         let snapshot = Snapshot(of: fixture, settings: settings, size: Size(columns: 120, rows: 40), panel: .events)
-        #expect(snapshot.text.contains("you: purge queue"))
+        #expect(snapshot.text.contains("you asked to purge the queue"))
     }
 }
 

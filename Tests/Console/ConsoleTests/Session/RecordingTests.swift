@@ -129,7 +129,7 @@ private func watched() throws -> ConsoleState {
     func report() throws {
         try record()
         let report = try Recording(path: path).report(utcOffset: .zero)
-        for part in ["| 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "Not counted: no probe ran."] {
+        for part in ["| 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "messages: no probe ran."] {
             #expect(report.contains(part), "\(report)")
         }
     }
@@ -210,6 +210,6 @@ private func watched() throws -> ConsoleState {
             BrokerHistory(of: broker, in: folder).events(until: state.wallTime, limit: 100, on: state.clock)
         }
         #expect(Set(events(of: "production")) == Set(state.eventHistory.events))
-        #expect(events(of: "production").last?.text == "you: purge queue" && events(of: "another").isEmpty)
+        #expect(events(of: "production").last?.text == "you asked to purge the queue" && events(of: "another").isEmpty)
     }
 }

@@ -178,5 +178,5 @@ extension ConsoleState {
     func pictured(_ text: String) -> String { picture().first { $0.contains(text) } ?? "" }
 
     /// Whether the picture shows the present.
-    var isPictureLive: Bool { pictured("/cell").contains("now") }
+    var isPictureLive: Bool { picture().contains { $0.contains(/\bnow +(CONFIRMS|OUTAGE|NO LEADER)/) } }
 }

@@ -166,7 +166,7 @@ extension ActionCheck {
             #expect(state.form?.title == "Tail \(state.targetExchange?.name ?? "")")
         case .readStream:
             _ = press(after: ":streams".map(Key.character) + [.enter])
-            #expect(state.form?.title == "Read the stream events")
+            #expect(state.form?.title == "Browse the stream events")
         case .filterMessages, .changeReading:
             _ = press()
             #expect(action == .changeReading ? state.form?.title == "Tail orders" : state.dialog is MessageFilterPrompt)

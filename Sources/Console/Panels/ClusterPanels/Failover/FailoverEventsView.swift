@@ -94,11 +94,7 @@ enum FailoverEventsView {
     ) {
         let width = canvas.size.columns
         let isNarrow = width < 60
-        // A narrow list has no room for the "by" that marks the time of an event that was found by polling.
-        let offset =
-            isNarrow
-            ? FailoverWords.offset(event.offset, precision: timeline.precision)
-            : FailoverWords.offset(event, precision: timeline.precision)
+        let offset = FailoverWords.offset(event.offset, precision: timeline.precision) + "s"
         if isSelected { canvas.put(">", .key, column: 0, row: row) }
         let offsetEndColumn = isNarrow ? 8 : 9
         canvas.put(offset, .dim, endingAt: offsetEndColumn, row: row)

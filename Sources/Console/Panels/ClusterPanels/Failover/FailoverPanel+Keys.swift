@@ -102,7 +102,7 @@ extension PanelContext {
             }
             guard let firstName = names.first else { return nil }
             let text =
-                names.count == 1 ? firstName : "\(firstName) and \((names.count - 1).counting("other watched queue"))"
+                names.count == 1 ? firstName : "\(firstName) and at least \((names.count - 1).counting("other queue"))"
             return (text, names.count)
         }
         if let leaderlessQueues = affectedQueues(.leaderLost) {

@@ -14,6 +14,8 @@ package struct FailoverPanel: BackgroundPanel {
     package static let noTarget = "no queue is selected"
     package static let legend: [(part: String, meaning: String)] = [
         ("Confirms", "each queue has its own scale"), ("in, out", "published (even if never confirmed), and finished"),
+        ("watched", "a queue whose outages and pauses Warren measures here"),
+        ("+2.0s", "when an event was seen; on a broker that is polled, it may have happened earlier"),
     ]
     package static let actions = PanelActions(both: [
         .nextPane, .previousPane, .faultMenu, .restartNode, .watch, .probe,

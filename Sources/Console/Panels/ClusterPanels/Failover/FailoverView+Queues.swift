@@ -34,7 +34,7 @@ extension FailoverView {
         let hidesNoPause =
             state.failover.selection == nil && hiddenLines.count == hidden
             && hiddenLines.allSatisfy { !$0.wasDown && [.moving, .idle].contains($0.flow?.delivery) }
-        let hiddenText = hidesNoPause ? "more had no pause" : "not shown"
+        let hiddenText = hidesNoPause ? "more had no pause over \(FailoverWords.shortestPause)" : "not shown"
         let note = hidden > 0 ? " \(hidden) \(hiddenText) " : ""
         let noteEnd = columns - borderTextInset
         if textEnd + TextWidth.of(note) < noteEnd { canvas.put(note, .dim, endingAt: noteEnd, row: row) }

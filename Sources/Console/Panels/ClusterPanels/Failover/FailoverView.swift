@@ -268,15 +268,10 @@ enum FailoverView {
 
     // MARK: Time
 
-    /// Draws the time axis: the duration of a cell on the left, the time labels, and the heading of the status column
-    /// on the right.
+    /// Draws the time axis: the time labels, and the heading of the status column on the right.
     private static func drawRuler(
         _ timeline: FailoverTimeline, _ layout: FailoverLayout, row: Int, _ canvas: inout Canvas
     ) {
-        canvas.put(
-            TextWidth.cutEnd("\(cellDurationText(timeline.window.cell))/cell", layout.label.count), .dim,
-            column: layout.label.lowerBound,
-            row: row)
         let confirmsTitle = timeline.isLive ? "CONFIRMS" : "OUTAGE"
         let title = timeline.queues.contains(where: \.isMeasured) ? confirmsTitle : "NO LEADER"
         canvas.put(title, .header, endingAt: layout.firstStatusEnd ?? layout.words.upperBound, row: row)
@@ -313,10 +308,6 @@ enum FailoverView {
             }
             tick += step
         }
-    }
-
-    private static func cellDurationText(_ width: Milliseconds) -> String {
-        width < 1_000 ? "\(Int(width.count)) ms" : "\(width.inSeconds.formatted()) s"
     }
 
     /// A time relative to the origin of the axis, such as "-0.5s", "+2.0s" or "+20s".

@@ -10,7 +10,7 @@ import WarrenTerminal
 extension Action {
     package static let watch = Action(
         name: "watch", defaultKeys: [" "], label: "watch queue",
-        description: "watch or unwatch the selected queue; at most ten",
+        description: "measure the outages of the selected queue, or stop; at most ten queues",
         group: .list, needsSelection: true, footerRank: 3,
         run: { state in
             guard let newWatchList = state.failover.watchListTogglingTarget(state.monitor),

@@ -78,7 +78,7 @@ package enum NodeRows {
             .written { $0.context.hasMirroredQueues ? $0.mirrorsBehind ?? $0.queueCountText($0.roles?.mirrors) : "" }
             .hiddenIfEmpty
             .styled(.warning) { $0.mirrorsBehind != nil }.id("mirrors"),
-        .count("LAG", 5, 5, "entries of the watched quorum queues that it has not written yet") {
+        .count("LAG", 5, 5, "entries that it has not written yet, of the quorum queues in Failover") {
             $0.context.lag(of: $0.info.name)
         }.id("lag"),
         .text("LINKS", 14, 4, "ok, or its links that are cut or slow") {

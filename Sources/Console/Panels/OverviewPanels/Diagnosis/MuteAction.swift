@@ -12,7 +12,7 @@ extension Action {
 
     package static let mute = Action(
         name: "mute", defaultKeys: ["i"], label: "mute",
-        description: "ignore this problem unless it gets worse, or unmute it", group: .console, needsSelection: true,
+        description: "mute this problem unless it gets worse, or unmute it", group: .console, needsSelection: true,
         needs: [
             Precondition { state in
                 guard let problem = state.selectedProblem?.problem else { return "no problem is selected" }

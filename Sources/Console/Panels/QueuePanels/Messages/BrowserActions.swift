@@ -14,7 +14,7 @@ extension Action {
     /// Opens the selected queue of the Queues panel in the browser.
     package static let browse = Action(
         name: "browse", defaultKeys: ["m"], label: "messages",
-        description: "look at the messages; move, save or drop some of them",
+        description: "browse the messages; move, save or drop some of them",
         group: .change, isDangerous: true, operation: .move, needsSelection: true,
         needs: [QueueCheck.notExclusive, .reachable].map(\.asPrecondition), footerRank: 7, naming: .target,
         substitute: { $0.knownQueue?.isStream == true ? .readStream : nil },
@@ -201,7 +201,7 @@ extension Precondition {
     fileprivate static let heldMessages = Precondition { state in
         guard let feed = state.feed, !feed.isHolding, feed.managementFallbackReason == nil else { return nil }
         return feed.isQueue
-            ? "the messages are back in their queue; \(state.keyName(of: .readAgain)) reads them again"
+            ? "the messages are back in their queue; \(state.keyName(of: .readAgain)) browses them again"
             : "these are copies; only the messages of a queue can be dropped"
     }
 
@@ -229,7 +229,7 @@ extension Form {
         let countField = Field.suggestion(.maxCount, "\(hasConsumers ? suggestedCountWithConsumers : maxCount)")
             .hint("Up to \(maxCount.grouped) messages, and \(maxMebibytes) MiB.")
         return Form(
-            "Look at the messages of \(queue.name)", verb: "Read", fields: [countField] + safetyField(copies), at: now
+            "Browse the messages of \(queue.name)", verb: "Browse", fields: [countField] + safetyField(copies), at: now
         ) {
             fields throws(Problem) in
             guard let count = Int(fields[.maxCount].text), (1...maxCount).contains(count) else {

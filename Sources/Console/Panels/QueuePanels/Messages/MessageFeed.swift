@@ -171,7 +171,7 @@ extension MessageFeed {
         }
         let restartHint =
             isQueue
-            ? "\(key(.readAgain)) reads them again."
+            ? "\(key(.readAgain)) browses them again."
             : "\(key(.readAgain)) \(isTail ? "starts a new tail" : "continues"), \(key(.changeReading)) changes it."
         switch (phase, order) {
         case (.beginning, _): return RowDescription(text: "Connecting over AMQP …", role: .dim)
@@ -193,7 +193,7 @@ extension MessageFeed {
         case (.running, .stream):
             let text =
                 log.receivedCount == 0 ? "No messages from this position on yet." : "New messages appear at the end."
-            return RowDescription(text: "\(text) Reading does not remove messages.", role: .dim)
+            return RowDescription(text: "\(text) Browsing does not remove messages.", role: .dim)
         case (.running, .tail(let order)): return tailWords(order, changeKey: key(.changeReading))
         }
     }

@@ -119,7 +119,7 @@ extension MessagesPanel {
             feed?.phase = .failed(reason)
             // The Messages panel shows the failure itself. Any other panel needs a message in the status line.
             guard state.panel != .messages else { break }
-            let subject = endedFeed.isQueue ? "Reading \(endedFeed.title)" : "The \(endedFeed.title)"
+            let subject = endedFeed.isQueue ? "Browsing \(endedFeed.title)" : "The \(endedFeed.title)"
             return [.refuse("\(subject) ended: \(reason)")]
         case .firstOffset(let stream, let result):
             let now = state.now

@@ -99,7 +99,7 @@ extension Action {
 
     static let changeReading = Action(
         name: "change-reading", defaultKeys: ["n"], label: "change",
-        description: "read with another key, limit, offset or count",
+        description: "browse with another key, limit, offset or count",
         group: .list, needs: [.feed, .readingIsAllowed], footerRank: 4,
         run: { state in
             switch state.feed?.order {
@@ -113,7 +113,7 @@ extension Action {
 
     static let readAgain = Action(
         name: "read-again", defaultKeys: ["r"], label: "restart",
-        description: "read the queue or the tail again, or continue in the stream",
+        description: "browse the queue again, restart the tail, or continue in the stream",
         group: .list, needs: [.feed, .endedReading, .readingIsAllowed], footerRank: 1,
         run: { $0.readAgain() })
 }
@@ -127,7 +127,7 @@ extension MessageFeed {
 }
 
 extension Precondition {
-    fileprivate static let feed = Precondition { $0.feed == nil ? "nothing is being tailed or read" : nil }
+    fileprivate static let feed = Precondition { $0.feed == nil ? "nothing is being tailed or browsed" : nil }
     fileprivate static let endedReading = Precondition {
         $0.feed?.isActive == true && $0.feed?.file == nil ? "it is still running" : nil
     }

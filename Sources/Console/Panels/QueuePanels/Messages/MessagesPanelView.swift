@@ -107,7 +107,7 @@ enum MessagesPanelView {
     private static func drawPlaceholder(_ state: any PanelContext, _ canvas: inout Canvas) {
         let whole = Rect(canvas.size)
         let text =
-            "Nothing is being read. Select a queue (\(state.keyName(opening: .queues))), a stream or an exchange "
+            "Nothing is being browsed. Select a queue (\(state.keyName(opening: .queues))), a stream or an exchange "
             + "(\(state.keyName(opening: .exchanges))) and press \(state.keyName(of: .browse))."
         let words = RowDescription(text: text, role: .dim)
         // The border and its padding take two rows and four columns.

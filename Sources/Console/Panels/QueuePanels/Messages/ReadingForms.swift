@@ -34,8 +34,8 @@ extension Form {
     /// Asks where to begin to read a stream.
     package static func read(_ stream: QueueID, utcOffset: Duration, at now: Duration) -> Form {
         let from = Field.suggestion(.start, "first").completing(.fixed(["first", "last", "next"]))
-            .hint("\(StreamStart.forms.capitalizedFirst). Reading does not remove messages.")
-        return .withNextStep("Read the stream \(stream.name)", verb: "Read", fields: [from], at: now) {
+            .hint("\(StreamStart.forms.capitalizedFirst). Browsing does not remove messages.")
+        return .withNextStep("Browse the stream \(stream.name)", verb: "Browse", fields: [from], at: now) {
             fields throws(Problem) in
             guard let start = StreamStart(fields[.start].text, utcOffset: utcOffset) else {
                 throw Problem(.start, "enter \(StreamStart.forms)")

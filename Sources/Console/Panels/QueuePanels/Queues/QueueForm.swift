@@ -24,7 +24,7 @@ extension Form {
                 },
                 .flag(.deadLetterQueue, false).hint("also creates NAME.dlq for rejected and expired messages"),
                 .text(.maxLength).hint("a full queue refuses new messages; empty for no limit"),
-                .text(.messageTTL).hint("seconds until a message expires; empty for no limit"),
+                .text(.messageTTL).hint("when messages expire, such as 30s, 5m or 1d; empty for no limit"),
                 .flag(.durable, true), .flag(.autoDelete, false), .arguments(.arguments, known: .queueArguments),
             ], at: now
         ) { fields throws(Problem) in
@@ -35,18 +35,17 @@ extension Form {
     }
 
     private static func queueOptions(in fields: [Field]) throws(Problem) -> NewQueue.Options {
-        func number(_ key: FieldKey, of unit: String) throws(Problem) -> Int? {
+        func number(_ key: FieldKey, _ parse: (String) -> Int?, expected: String) throws(Problem) -> Int? {
             if fields[key].text.isEmpty { return nil }
-            guard let number = Int(fields[key].text) else {
-                throw Problem(key, "enter a whole number of \(unit), or nothing")
-            }
+            guard let number = parse(fields[key].text) else { throw Problem(key, "enter \(expected), or nothing") }
             return number
         }
         var options = NewQueue.Options(QueueID(vhost: fields[.vhost].text, name: fields[.name].text))
         options.type = QueueType(rawValue: fields[.type].text)
         options.hasDeadLetterQueue = fields[.deadLetterQueue].isOn
-        options.maxLength = try number(.maxLength, of: "messages")
-        options.messageTTL = try number(.messageTTL, of: "seconds")
+        options.maxLength = try number(.maxLength, { Int($0) }, expected: "a whole number of messages")
+        options.messageTTL = try number(
+            .messageTTL, NewQueue.Options.seconds, expected: "a time such as 30s, 5m, 2h or 1d")
         options.isDurable = fields[.durable].isOn
         options.isAutoDelete = fields[.autoDelete].isOn
         options.arguments = try arguments(fields[.arguments].text, field: .arguments, known: .queueArguments)

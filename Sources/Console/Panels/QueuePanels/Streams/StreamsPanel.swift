@@ -72,8 +72,8 @@ extension Precondition {
 extension Action {
     /// Reads the selected stream. In the Queues panel, this action replaces ``browse`` if the queue is a stream.
     static let readStream = Action(
-        name: "read", defaultKeys: ["m"], label: "read",
-        description: "read the stream from an offset or a time; removes nothing",
+        name: "read", defaultKeys: ["m"], label: "browse",
+        description: "browse the stream from an offset or a time; removes nothing",
         group: .list, needsSelection: true, footerRank: 2, naming: .target,
         run: { state in
             state.act(on: state.targetStream ?? state.targetQueue) {
