@@ -13,9 +13,10 @@ extension ConsoleState {
     func consequenceLines(of radius: BlastRadius, width: Int) -> [DialogLine] {
         let impacts = radius.impacts
         var lines = impacts.lines(showsDetails: showsDialogDetails, width: width)
-        for remark in radius.description(at: now).remarks {
-            lines += DialogLine.wrap(remark, after: [Impact.Severity.note.sign], width)
-        }
+        let remarks = radius.description(at: now).remarks
+        // The remarks do not belong under LATER.
+        if impacts.hasLaterOnes, !remarks.isEmpty { lines.append(.empty) }
+        lines += remarks.flatMap { DialogLine.wrap($0, after: [Impact.Severity.note.sign], width) }
         guard impacts.hasDetails, let key = dialog?.detailKeys.first else { return lines }
         let label = showsDialogDetails ? "hide the details" : "show the details"
         return lines + [.empty, .phrases([(key.shortName, .key), ("  " + label, .dim)])]

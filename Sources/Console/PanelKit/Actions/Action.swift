@@ -24,7 +24,7 @@ package final class Action: Sendable {
     package let operation: BrokerOperation.Kind
     /// Whether a row must be selected.
     package let needsSelection: Bool
-    /// Further conditions. If one is not met, the action is greyed out and pressing its key shows the reason.
+    /// Further conditions. If one is not met, the action is not offered, and its key shows the reason.
     package let needs: [Precondition]
     /// Its position in the footer, with lower ranks first; nil if the footer does not show it. An action of rank 0 is
     /// always shown, at the right end.

@@ -2,8 +2,8 @@ package import WarrenManagementModel
 import WarrenMonitor
 import WarrenRecording
 
-/// A condition for an action. If it is not met, the user sees the same reason in the footer, the menu and the help, and
-/// when they try the command or the key.
+/// A condition for an action. If it is not met, the footer, the menu and the help leave the action out. Its key, its
+/// command and a search of the help give the reason.
 package struct Precondition: Sendable {
     /// Why the condition is not met; nil if it is.
     package let refusal: @Sendable (any PanelContext) -> String?

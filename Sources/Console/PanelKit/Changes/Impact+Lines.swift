@@ -6,10 +6,12 @@ extension [Impact] {
     /// Whether the headlines leave out names or explanations.
     package var hasDetails: Bool { contains { $0.headline != $0.sentence } }
 
+    package var hasLaterOnes: Bool { contains { $0.timing == .later } }
+
     /// One line for each consequence: first what happens at once, then what happens later, and the worst first in each.
     package func lines(showsDetails: Bool, width: Int) -> [DialogLine] {
         // If everything happens at once, there is no need to say when.
-        let showsTiming = contains { $0.timing == .later }
+        let showsTiming = hasLaterOnes
         var lines: [DialogLine] = []
         var previousTiming: Impact.Timing?
         for impact in sorted(by: { ($0.timing, $0.severity) < ($1.timing, $1.severity) }) {

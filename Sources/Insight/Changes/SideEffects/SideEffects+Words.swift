@@ -114,7 +114,7 @@ extension SideEffects {
             let isCritical = alike.contains { $0.severity == .critical }
             return Impact(
                 isCritical ? .loss : .risk, .later, "New audit finding for \(subjects): \(finding.loss)",
-                headline: "Audit of \(counted): \(finding.rule.summary)")
+                headline: "New risk for \(counted): \(finding.rule.summary)")
         }
     }
 }

@@ -27,11 +27,11 @@ func crash() throws {
     #expect(lines[9].hasPrefix("│ mail is down. The other queues work: 2 of 3 is a majority. If one more"))
     #expect(
         lines[13...18].map { $0.split(whereSeparator: "│ ".contains).joined(separator: " ") } == [
-            "+0.000 warren2 process died, links closed", "+0.002 orders.eu leader lost; 37 publishes wait",
-            "+0.061 orders.eu warren1 elected, term 8",
-            "+0.084 orders.eu warren3 has caught up; the 37 confirmed, none twice",
-            "+0.141 payments mirror warren3 promoted; 10 unacked requeued",
-            "+0.142 mail stored only on warren2; 404 until it returns",
+            "+0.000s warren2 process died, links closed", "+0.002s orders.eu leader lost; 37 publishes wait",
+            "+0.061s orders.eu warren1 elected, term 8",
+            "+0.084s orders.eu warren3 has caught up; the 37 confirmed, none twice",
+            "+0.141s payments mirror warren3 promoted; 10 unacked requeued",
+            "+0.142s mail stored only on warren2; 404 until it returns",
         ])
 }
 

@@ -80,7 +80,7 @@ func readOnlyBars() throws {
     #expect(!state.lines[23].contains("purge"))
 }
 
-@Test("the help lists every key of the place, and the footer only keys of actions")
+@Test("the help lists every key that works in the place, and the footer only keys of actions")
 func helpAndFooterAreDerived() throws {
     for (panel, keys) in [(PanelID.overview, [Key]()), (.queues, []), (.queues, [.enter])] {
         var state = try Fixture.console(columns: 160, panel: panel)
@@ -89,7 +89,7 @@ func helpAndFooterAreDerived() throws {
         let words = help.map { if case .item(_, let text, _) = $0 { text } else { "" } }.joined(separator: " ")
         let hidden = state.hiddenPanels.map(Action.show)
         let actions = Action.all.filter { $0.places.contains(state.keyScope) && !hidden.contains($0) }
-        for action in actions {
+        for action in actions where state.refusal(of: action) == nil {
             let keys = action.defaultKeys.map(\.shortName).joined(separator: " ")
             let names = keys.isEmpty ? ":\(action.name)" : keys
             #expect(

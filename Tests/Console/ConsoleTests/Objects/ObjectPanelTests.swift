@@ -163,6 +163,8 @@ func deleteExchange() throws {
     let bindings = ["a", "b", "c"].map { BindingInfo(vhost: "/", source: "orders", destination: $0) }
     let radius = BlastRadius.deleting(exchange: exchange, effects: SideEffects(bindings: bindings))
     _ = state.update(.reread(ticket, .success(radius)), at: state.now)
+    #expect(state.shows("· Also deletes 3 bindings."))
+    _ = state.press(["d"])
     #expect(state.lines.contains { $0.contains("Also deletes 3 bindings: orders → a, orders → b, orders → c.") })
     #expect(state.lines.contains { $0.contains("It receives 820 messages/s. The publishers' channels will be") })
     #expect(state.press([.enter]).isEmpty, "the focus starts on Cancel")

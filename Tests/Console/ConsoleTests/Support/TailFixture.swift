@@ -126,6 +126,18 @@ extension ConsoleState {
 
     /// Whether a line of the screen contains a text.
     func shows(_ text: String) -> Bool { lines.contains { $0.contains(text) } }
+
+    /// The text of the open dialog as one line, however it is wrapped.
+    var dialogText: String {
+        let rows = lines.map(Array.init)
+        guard let buttons = rows.lastIndex(where: { String($0).contains(" Cancel ") }),
+            let cancel = rows[buttons].firstRange(of: " Cancel "),
+            let left = rows[buttons][..<cancel.lowerBound].lastIndex(of: "│"),
+            let right = rows[buttons][cancel.upperBound...].firstIndex(of: "│")
+        else { return "" }
+        let inside = rows[..<buttons].reversed().prefix { $0.count > right && $0[left] == "│" }.reversed()
+        return inside.flatMap { String($0[left + 1..<right]).split(separator: " ") }.joined(separator: " ")
+    }
 }
 
 extension ActionCheck {
