@@ -94,7 +94,7 @@ struct EveryActionTests {
 
         try terminal.press("m")
         try await terminal.wait(forText: "marked as redelivered")
-        try await terminal.confirm("Read")
+        try await terminal.confirm("Browse")
         try await terminal.wait(forText: "holds 2 ─")
         try terminal.press("Enter")
         try await terminal.wait(forText: "published to desk with key a.b")

@@ -59,7 +59,7 @@ struct SideEffectDialogTests {
         ])
         let asked = state.press([.control("d")])
         _ = state.answer(asked, with: effects)
-        #expect(state.render().text.contains(" 3 more: pgdn "))
+        #expect(state.render().text.contains(" 4 more: pgdn "))
     }
 
     @Test("a protected queue or vhost cannot be deleted, and the key says why")

@@ -258,7 +258,7 @@ func polledCluster() throws {
     }
     let text = state.picture(columns: 90).joined(separator: "\n")
     #expect(text.contains("invoices lost its leader between 00:01:00 and 00:01:02 ─"))
-    #expect(text.contains("Messages in and out") && text.contains("NO LEADER   NO DELIVERY"))
+    #expect(text.contains("Messages in and out") && text.contains("NO LEADER    NO DELIVERY"))
     let statuses = text.matches(of: /out .*?(\S+ s|down|none) +(\w+) │/).map { "\($0.1), \($0.2)" }
     #expect(
         statuses == ["down, down", "0.9–3.1 s, unknown", "none, unknown"], "without counters, nothing is called moving")

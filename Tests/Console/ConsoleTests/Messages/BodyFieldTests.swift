@@ -28,7 +28,8 @@ struct BodyFieldTests {
         "a field has its path, and its value as it was sent",
         arguments: [
             ("body.id", "12345678901234567890123"), ("body.price", "19.90"), ("body.name", "Zoë \"Z\""),
-            ("body.lines[1].sku", "b"), ("body.né", "null"), ("body.lines[2].sku", nil), ("id", nil),
+            ("body.lines[1].sku", "b"), ("body.né", "null"), ("body.lines[2].sku", nil),
+            ("id", "12345678901234567890123"), ("sku", nil),
         ])
     func value(name: String, text: String?) {
         let body = #"""

@@ -105,7 +105,7 @@ struct BrowserTests {
         _ = state.press(["j"], every: .seconds(100))
         #expect(!state.update(.tick, at: state.now + .seconds(119)).contains(stop))
         #expect(state.update(.tick, at: state.now + .seconds(1)).contains(stop) && state.shows("put back"))
-        #expect(state.refusal(of: .dropMessages) == "the messages are back in their queue; r reads them again")
+        #expect(state.refusal(of: .dropMessages) == "the messages are back in their queue; r browses them again")
         #expect(state.submit(after: ["M"]).order?.keeps == true)
     }
 

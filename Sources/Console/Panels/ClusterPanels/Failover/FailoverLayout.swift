@@ -43,7 +43,7 @@ struct FailoverLayout: Hashable, Sendable {
     private static let summaryHeight = 5
     private static let maxNoteLines = 4
     /// The width of each of two statuses, and the width of a panel that has room for both.
-    private static let flowStatus = (width: 14, minColumns: 76)
+    private static let flowStatus = (width: 15, minColumns: 76)
 
     /// Shares the rows among the parts in order of priority, and then places the parts from top to bottom.
     ///
@@ -128,7 +128,7 @@ struct FailoverLayout: Hashable, Sendable {
 
         let labelWidth = Self.labelWidth(in: columns)
         let hasTwoStatuses = showsFlow && columns >= Self.flowStatus.minColumns
-        let statusWidth = hasTwoStatuses ? 2 * Self.flowStatus.width - 3 : Self.statusWidth(in: columns)
+        let statusWidth = hasTwoStatuses ? 2 * Self.flowStatus.width - 4 : Self.statusWidth(in: columns)
         firstStatusEnd = hasTwoStatuses ? columns - margin - Self.flowStatus.width : nil
         label = margin..<margin + labelWidth
         words = columns - margin - statusWidth..<columns - margin
