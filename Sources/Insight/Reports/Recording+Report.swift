@@ -637,9 +637,8 @@ private struct Report {
         if clients == nil { gaps.append("Lost and duplicated messages: no probe ran.") }
         if log.queues.isEmpty { gaps.append("The outages of queues: none was listed in Failover.") }
         if let total = lastState.queues.value?.totalCount, total > lastState.watched.count {
-            gaps.append(
-                "The leaders and the traffic of \((total - lastState.watched.count).grouped) queues that were not listed in Failover."
-            )
+            let others = (total - lastState.watched.count).counting("queue")
+            gaps.append("The leaders and the traffic of \(others) that Failover did not list.")
         }
         if log.isPolled { gaps += unmeasuredFlowSentences }
         if log.hasDroppedEvents { gaps.append("Durations of the oldest failures: only the timeline has all events.") }
