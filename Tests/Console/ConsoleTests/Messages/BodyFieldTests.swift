@@ -28,7 +28,8 @@ struct BodyFieldTests {
         "a field has its path, and its value as it was sent",
         arguments: [
             ("body.id", "12345678901234567890123"), ("body.price", "19.90"), ("body.name", "Zoë \"Z\""),
-            ("body.lines[1].sku", "b"), ("body.né", "null"), ("body.lines[2].sku", nil), ("id", nil),
+            ("body.lines[1].sku", "b"), ("body.né", "null"), ("body.lines[2].sku", nil),
+            ("id", "12345678901234567890123"), ("sku", nil),
         ])
     func value(name: String, text: String?) {
         let body = #"""
@@ -82,6 +83,13 @@ struct BodyFieldTests {
         #expect(state.shows("1 match /body.customer.id=61098") && state.feed?.log.rows.map(\.number) == [8])
         _ = state.press([.escape]) + state.enter(text: "/body.customer.id=1")
         #expect(state.shows("0 match"))
+    }
+
+    @Test("a field of the body matches by the name above its column, without body.")
+    func fieldWithoutPrefix() throws {
+        var state = try orders()
+        _ = state.enter(text: "/customer.id=61098")
+        #expect(!state.shows("no message has the field") && state.feed?.log.rows.map(\.number) == [8])
     }
 
     @Test("messages can be grouped by a property and by a field of the body")
