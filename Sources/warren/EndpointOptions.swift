@@ -227,7 +227,8 @@ extension EndpointOptions {
     ) async throws -> Value {
         try await withTarget { target in
             let answeringIndex = try await SharedReads.use(reads) {
-                let (first, vhost) = (target.endpoints[0], target.vhost ?? "/")
+                let first = target.endpoints[0]
+                let vhost = target.vhost ?? "/"
                 async let readAhead: Void? = reads == nil ? nil : first.readAhead(in: vhost, withVhosts: needsVhosts)
                 let index = try await RemoteEndpoint.firstOverview(of: target.endpoints).index
                 if index == 0 { await readAhead }

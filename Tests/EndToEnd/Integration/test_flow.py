@@ -153,7 +153,8 @@ def test_random_incidents_are_reported_as_the_clients_felt_them_and_a_yes_is_saf
 
 def test_an_application_of_another_protocol_that_does_not_recover_is_named(binary, other_clients, seed, tmp_path):
     dice = random.Random(seed)
-    with running_cluster(3, "--plugins", "rabbitmq_stream,rabbitmq_stream_management,rabbitmq_mqtt") as cluster:
+    plugins = "rabbitmq_stream,rabbitmq_stream_management,rabbitmq_mqtt"
+    with running_cluster(3, "--plugins", plugins, "--config=stream.advertised_host = 127.0.0.1") as cluster:
         applications = [kind(cluster, dice) for kind in (StreamApplication, AMQP10Application, MQTTApplication)]
         with Watcher(binary, tmp_path, *cluster.urls) as watcher:
             time.sleep(120)
