@@ -21,7 +21,7 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
     static let configuration = CommandConfiguration(
         commandName: "check", abstract: "Print what is wrong on a broker now, and why.",
         discussion: """
-            This command is read-only. It prints what the console shows under "Needs attention". \
+            This command is read-only. It prints the problems that the console lists under "Needs attention". \
             \(EndpointOptions.defaultAddressHelp) Problems that you have muted in the console are listed as \
             muted, and do not count. It starts from what the last run knew of this broker, so a warning keeps its start \
             time, and ends only once it has been absent for 15 seconds.

@@ -174,7 +174,7 @@ package struct Check {
 
     /// The line of a problem, followed by an indented line for each of its effects.
     private func lines(of line: Verdict.Line, label: String) -> [String] {
-        let age = line.problem.age(at: monitor.time).map { " (\($0))" } ?? ""
+        let age = line.problem.duration(at: monitor.time).map { " (\($0))" } ?? ""
         return ["\(label.padding(toLength: 8, withPad: " ", startingAt: 0))  \(sentence(line.problem))\(age)"]
             + line.effects.map { "            \(sentence($0))" }
     }

@@ -16,14 +16,32 @@ extension Problem {
     /// The problem's subject and summary with a full stop, such as "orders: no consumer: 12 ready."
     package var sentence: String { clause + "." }
 
+    /// A line for each application that is at fault or consumes one of its queues, with the user that it logs in as.
+    package var applications: [String] {
+        func title(_ client: Client) -> String { client.name + (client.user.map { " (user \($0))" } ?? "") }
+        let atFault = cause.clients.filter(\.isTraceable).map(title)
+        return (atFault + consumers.map { "\(title($0.client)) consumes \($0.queue)" }).uniqued()
+    }
+
+    /// ``age(at:)`` for a sentence: "for 2m", "for at least 2m" or "just now".
+    package func duration(at time: Duration) -> String? {
+        guard let age = wholeAge(at: time) else { return isBeginKnown ? "just now" : nil }
+        return isBeginKnown ? "for \(age)" : "for at least \(age)"
+    }
+
     /// How long the problem has lasted at the monitor's `time`: "2m", or ">2m" if it began before the earliest
     /// evidence. Nil if its start is unknown and it was seen for less than a second.
     package func age(at time: Duration) -> String? {
+        guard let age = wholeAge(at: time) else { return isBeginKnown ? "now" : nil }
+        return (isBeginKnown ? "" : ">") + age
+    }
+
+    /// Nil if it began less than a second before `time`.
+    private func wholeAge(at time: Duration) -> String? {
         // Clamp the start, because an absurd value would overflow a `Duration`.
         let clampedBegin = min(max(begin, -1e10), 1e10)
         let age = time - .seconds(clampedBegin)
-        guard age >= .seconds(1) else { return isBeginKnown ? "now" : nil }
-        return (isBeginKnown ? "" : ">") + Figures.wholeAge(age)
+        return age < .seconds(1) ? nil : Figures.wholeAge(age)
     }
 }
 

@@ -71,7 +71,7 @@ struct DashboardTests {
         let expected: [DashboardBox: [String]] = [
             .exchanges: ["shop", Figures.perSecond(routed), "held", "flow"], .queues: ["held 113"],
             .unacked: ["Unacked 7", "held 7/7"], .confirms: [Figures.perSecond(confirms), "0 late"],
-            .nodes: ["1 of 1 up", Figures.bytes(memory)], .attention: ["held no ack for"],
+            .nodes: ["1 of 1 up", Figures.bytes(memory)], .attention: ["A consumer seems stuck held"],
         ]
         let areas = OverviewPanel.layout(sized, focus: .queues).areas
         return expected.allSatisfy { box, texts in

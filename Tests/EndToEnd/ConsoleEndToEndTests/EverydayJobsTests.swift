@@ -55,7 +55,7 @@ private final class Operator {
     /// Opens a panel, and filters its list down to one object.
     func select(_ name: String, in panel: Key) async throws {
         try await press(panel)
-        try await console.wait(for: "\(name) in the list") { $0.list.rows.contains { $0.ref.id.name == name } }
+        try await console.wait(for: "\(name) in the list") { $0.list.loaded.contains { $0.ref.id.name == name } }
         try await press("/")
         try await type("name=" + name)
         try await press(.enter)

@@ -87,7 +87,7 @@ struct AgeTests {
             $0.consumed("jobs", ready: 300 * (1 + $0.time / 300) - $0.time / 2, acked: $0.time / 2)
         }
         #expect(batches.raised == ["warning slow-consumers jobs"])
-        #expect(batches.verdict.alarms.first?.problem.summary.hasSuffix("; oldest ≥6m") == true)
+        #expect(batches.verdict.alarms.first?.problem.summary.hasSuffix("; the oldest has waited at least 6m") == true)
         #expect(try Watch(minutes: 12) { $0.consumed("jobs", ready: 900 - $0.time, acked: $0.time) }.raised.isEmpty)
     }
 

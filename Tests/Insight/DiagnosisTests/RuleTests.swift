@@ -150,7 +150,7 @@ private let consumers: [Situation] = [
     Situation("some messages fail once and then succeed") {
         $0.consumed("payments", unacked: 1, acked: $1 * 10, redelivered: $1)
     },
-    Situation("consumers are too slow", "warning slow-consumers mail", saying: "they take 5.0 of 8.0/s") {
+    Situation("consumers are too slow", "warning slow-consumers mail", saying: "ready, +180/min") {
         $0.consumed("mail", ready: $1 * 3, unacked: 10, acked: $1 * 5)
     },
     Situation("slow consumers have filled their queue", "critical slow-consumers mail", saying: "they take 8.0 of 20/s")
@@ -733,6 +733,8 @@ func rule(situation: Situation) throws {
     #expect(situation.words.isEmpty || watch.summary.contains(situation.words), "\(watch.summary)")
     for problem in watch.diagnosis.log.open {
         #expect(!problem.cause.evidence.isEmpty && !problem.cause.remedies.isEmpty)
+        #expect((1...Problem.maxFigureWidth).contains(problem.cause.figure.count), "\(problem.cause.figure)")
+        print("FIG", problem.severity, problem.headline, "|", problem.figure, "|", problem.summary)
     }
 }
 

@@ -31,7 +31,10 @@ package struct ConsoleState: PanelContext {
     package var glyphs = GlyphSet.braille
 
     /// Whether this state is rendered for `warren snapshot` or similar output, which shows no key hints or selection.
-    package var isSnapshot = false
+    package var isSnapshot = false {
+        // Printed text lists every queue.
+        didSet { updateList(of: .queues) }
+    }
     /// Decides whether changes are allowed.
     @Indirect package var writeGuard: WriteGuard
     /// Which page of queues to request from the broker. Its vhost is the one that the user has chosen, and so it

@@ -76,6 +76,10 @@ extension Tour.Step {
         }
         // The action would apply to any marked rows instead, and a filter may hide the row. The back key clears both.
         if state.actsOnMarks || !list.filter.isEmpty || list.problemsOnly { return press(.back, state) }
+        let isInAnotherRow = list.rows.contains { row in
+            row.queueRow?.family?.members.contains { isTarget(.queue($0.id), state) } == true
+        }
+        if isInAnotherRow { return press(.fold, state) }
         // The row is either in another vhost, or has not been loaded yet.
         return state.pageRequest.vhost == nil ? "wait" : press(.allVhosts, state)
     }

@@ -88,19 +88,26 @@ extension ConsoleState {
     /// row, or opens the object if it has no row.
     private mutating func enter(_ panel: PanelID, at ref: ObjectRef?) -> [Effect] {
         self[panel].opened = nil
-        let effects = show(panel, by: .intoObject)
-        guard let ref else { return effects }
-        let isListed = list.select(ref)
+        guard let ref else { return show(panel, by: .intoObject) }
+        let effects = show(panel, by: .intoObject, selecting: ref)
+        let isListed = list.selection == ref
         return isListed ? effects : effects + open(ref)
+    }
+
+    /// Shows a list and selects an object, even if the list would otherwise hide its row.
+    private mutating func show(_ panel: PanelID, by step: Trail.Step, selecting ref: ObjectRef) -> [Effect] {
+        self[panel].pendingSelection = ref
+        let effects = show(panel, by: step)
+        list.pendingSelection = nil
+        list.select(ref)
+        return effects
     }
 
     /// Shows an object's list without its filter, and selects the object.
     private mutating func reveal(_ ref: ObjectRef) -> [Effect] {
         self[ref.panel].opened = nil
         self[ref.panel].filter = ""
-        // Select the object only after `show` has switched to its list and updated the rows.
-        defer { list.select(ref) }
-        return show(ref.panel)
+        return show(ref.panel, by: .direct, selecting: ref)
     }
 
     /// Discards a list's selection, marks, filter and sort order, and rebuilds its rows.

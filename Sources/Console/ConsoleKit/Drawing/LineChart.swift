@@ -23,8 +23,8 @@ package struct LineChart {
     private let lines: [(values: [Double?], role: ThemeRole)]
     /// The values at the lower and the upper edge.
     package let scale: ClosedRange<Double>
-    /// Whether a spike reaches beyond the upper edge.
-    let cutsSpike: Bool
+    /// The peak of a spike that reaches beyond the upper edge; nil if there is none.
+    let cutOffPeak: Double?
 
     /// Each line has two values per column, the newest last. With `fromZero`, as for rates, the scale starts at 0.
     /// Otherwise, as for a backlog, it covers the range of the values, but at least `minRange`.
@@ -39,7 +39,7 @@ package struct LineChart {
         let high = valuesByLine.map { Self.peakWithoutOldSpike(of: $0, above: low) }.max() ?? 0
         let top = fromZero ? FilledChart.roundTop(of: [high]) : max(low + minRange, high.rounded(.up))
         scale = low...top
-        cutsSpike = valuesByLine.joined().contains { $0 > top }
+        cutOffPeak = valuesByLine.joined().filter { $0 > top }.max()
     }
 
     /// The highest value that the scale must cover. A single short spike in the past is cut off, because it would

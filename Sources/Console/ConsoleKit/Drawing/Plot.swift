@@ -98,6 +98,10 @@ package struct Plot {
             canvas.put(paddedLabel, .dim, column: area.column, row: row)
         }
         lineChart.draw(in: chartArea, &canvas)
+        // A spike is cut off only if it is old, so the upper right corner is free.
+        if hasLabels, let peak = lineChart.cutOffPeak {
+            canvas.put("peak \(unit.figure(peak))", .dim, endingAt: chartArea.endColumn, row: chartArea.row)
+        }
         return chartArea
     }
 
@@ -124,9 +128,9 @@ package struct Plot {
             minRange: unit.minRange)
     }
 
-    /// The labels for the top and the bottom of a chart's scale. A `+` shows that a spike goes beyond the top.
+    /// The labels for the top and the bottom of a chart's scale.
     private func labels(of chart: LineChart) -> [String] {
-        [unit.label(chart.scale.upperBound) + (chart.cutsSpike ? "+" : ""), unit.label(chart.scale.lowerBound)]
+        [unit.label(chart.scale.upperBound), unit.label(chart.scale.lowerBound)]
     }
 }
 

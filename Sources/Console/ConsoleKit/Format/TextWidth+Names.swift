@@ -2,11 +2,11 @@ import WarrenTerminal
 
 extension TextWidth {
     /// Cuts names to a width. A name first loses the parts that it shares with its neighbours, and only then its
-    /// middle. Two different names never look the same.
+    /// middle. It still fills the width, and "…" marks each gap. Two different names never look the same.
     ///
     /// ```swift
-    /// TextWidth.cutDistinct(["billing.invoice-generation", "billing.dunning"], 19)
-    /// // ["…invoice-generation", "billing.dunning"]
+    /// TextWidth.cutDistinct(["billing.invoice-generation", "billing.dunning"], 23)
+    /// // ["bill…invoice-generation", "billing.dunning"]
     /// ```
     ///
     /// - Parameter others: The names in the same list that are not on the screen. Evaluated only if a name must be cut.
@@ -81,19 +81,18 @@ private struct SharedParts {
         return mainSeparators.isEmpty ? name.indices.filter { "-_".contains(name[$0]) } : mainSeparators
     }
 
-    /// Shortens a name to `width`. It drops the shared beginnings, then the shared ending, and only then the name's own
-    /// text, and stops as soon as the name fits. An ellipsis marks a dropped part if there is room for it.
+    /// Shortens a name to exactly `width`, with an ellipsis for each gap. It takes what it must from the shared
+    /// beginning, then from the shared ending, and only then from the middle.
     func cut(_ name: String, _ width: Int) -> String {
-        let rest = droppingSharedBeginnings(of: name, toFit: width)
-        var text = String(rest)
-        if TextWidth.of(rest) > width, let ending, rest.count > ending.count {
-            let beginning = rest.dropLast(ending.count)
-            guard TextWidth.of(beginning) < width else { return TextWidth.cutEnd(beginning, width) }
-            text = beginning + "…"
-        }
-        let hasLostBeginning = rest.startIndex > name.startIndex
-        let getsLeadingEllipsis = hasLostBeginning && TextWidth.of(text) < width
-        return TextWidth.cutMiddle(getsLeadingEllipsis ? "…" + text : text, width)
+        let ellipsisWidth = 1
+        let rest = droppingSharedBeginnings(of: name, toFit: width - ellipsisWidth)
+        let beginning = name[..<rest.startIndex]
+        let spareWidth = width - TextWidth.of(rest)
+        if spareWidth >= ellipsisWidth { return TextWidth.cutEnd(beginning, spareWidth) + rest }
+        let mark = beginning.isEmpty ? "" : "…"
+        let hasSharedEnding = ending.map { rest.count > $0.count } ?? false
+        let room = width - TextWidth.of(mark)
+        return mark + (hasSharedEnding ? TextWidth.cutEnd(rest, room) : TextWidth.cutMiddle(rest, room))
     }
 
     /// Drops the leading parts that a name shares with other names, one at a time, until it fits in `width`.

@@ -95,6 +95,8 @@ struct ColumnLayout {
     /// Whether abbreviations in the cells are spelled out as words when there is room.
     var isSpelled = false
     var isBeforeName = false
+    /// The title in plain text, which scripts read; nil if it is the one on the screen.
+    var plainTitle: String?
     /// Whether the column is left out while all its cells are empty.
     var hidesIfEmpty = false
     /// Whether other columns are dropped before a name is truncated.
@@ -245,6 +247,9 @@ extension Column {
 
     /// A copy of the name column for which the table drops other columns rather than truncate a name.
     package var keptWhole: Self { with { $0.layout.keepsWhole = true } }
+
+    /// Keeps a title for the output that scripts read, whatever the screen calls the column.
+    package func plainTitle(_ title: String) -> Self { with { $0.layout.plainTitle = title } }
 
     package func titled(_ title: String) -> Self { with { $0.title = title } }
 

@@ -64,7 +64,7 @@ package struct Table<Item> {
         let unlimitedWidth = 100_000
         let paddedColumns = textColumns.map { column -> [String] in
             let cells = items.map { column.text($0, unlimitedWidth).visible }
-            let texts = [column.wholeTitle] + cells.map { $0.isEmpty ? "-" : $0 }
+            let texts = [column.layout.plainTitle ?? column.wholeTitle] + cells.map { $0.isEmpty ? "-" : $0 }
             let width = texts.widest { $0 }
             return texts.map { column.alignsRight ? TextWidth.padLeft($0, width) : TextWidth.padRight($0, width) }
         }

@@ -33,7 +33,7 @@ extension Action {
 
     package static let copy = Action(
         name: "copy", defaultKeys: ["y"], label: "copy",
-        description: "copy the name to the terminal's clipboard", scope: .listsAndDetails,
+        description: "copy the name, or the whole problem, to the clipboard", scope: .listsAndDetails,
         group: .console, needsSelection: true)
 
     package static let export = Action(
@@ -111,6 +111,6 @@ extension Action {
 
 extension Action {
     package static let chartSpan = Action(
-        name: "span", defaultKeys: ["t"], label: "span",
+        name: "span", defaultKeys: ["t"], label: "time range",
         description: "show 1m, 10m, 1h or (totals only) 24h in the charts", group: .view, footerRank: 6)
 }

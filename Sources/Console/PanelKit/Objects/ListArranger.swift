@@ -47,6 +47,10 @@ package protocol ListArranger: Sendable {
     /// The request for the next page if `step` is positive, or else the previous one; nil if there is no such page.
     func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest?
 
+    /// Merges the rows that belong to another row into it, except for those in use. It is not asked while a list is
+    /// filtered or printed.
+    func merging(_ rows: [ObjectRow], except inUse: Set<ObjectRef>, _ state: any PanelContext) -> [ObjectRow]
+
     /// Sorts newly loaded rows by `order`. If the rows arrive already sorted, sets `order` to match them instead.
     func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ listing: Listing, _ monitor: MonitorState)
 
@@ -106,5 +110,11 @@ package struct LocalArranger: ListArranger {
         }
         if !list.filter.isEmpty { parts.append(("filter \(list.filter)", .badge)) }
         return parts
+    }
+}
+
+extension ListArranger {
+    package func merging(_ rows: [ObjectRow], except inUse: Set<ObjectRef>, _ state: any PanelContext) -> [ObjectRow] {
+        rows
     }
 }

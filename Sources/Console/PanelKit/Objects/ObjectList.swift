@@ -82,6 +82,11 @@ package struct ObjectList: Sendable {
 
     package var selectedRow: ObjectRow? { rows.indices.contains(cursor) ? rows[cursor] : nil }
 
+    /// The objects that the user is working with. They keep their rows, so that a key cannot hit another object.
+    private var refsInUse: Set<ObjectRef> {
+        marks.union([hasUserChosenRow ? selection : nil, pendingSelection, opened].compactMap { $0 })
+    }
+
     // MARK: Updates
 
     /// Rebuilds the rows from the monitor, filters and sorts them, and restores the selection.
@@ -93,13 +98,16 @@ package struct ObjectList: Sendable {
     package mutating func update(_ state: any PanelContext, preview: String?, frozen: Bool, hasSameObjects: Bool) {
         guard let listing else { return }
         if !hasSameObjects { loaded = listing.rows(state) }
+        let mayHideRows = (preview ?? filter).isEmpty && !state.isSnapshot
+        let mayMergeRows = mayHideRows && !problemsOnly
+        let allRows = mayMergeRows ? listing.arranger.merging(loaded, except: refsInUse, state) : loaded
         // If the monitor has dropped the list, as it does when the vhost changes, even frozen rows are cleared.
         if frozen, listing.scope(state) != nil {
-            refreshRowsInPlace()
+            refreshRowsInPlace(from: allRows)
         } else {
-            (rows, undecidedCount, filterError) = listing.passing(loaded, preview ?? filter)
+            (rows, undecidedCount, filterError) = listing.passing(allRows, preview ?? filter)
             sortRows(listing, state.monitor)
-            foldRows(if: !isUnfolded && (preview ?? filter).isEmpty && !state.isSnapshot)
+            foldRows(if: mayHideRows && !isUnfolded)
             if problemsOnly { keepOnlyProblems() }
             // Unmark the objects that are no longer listed. Otherwise an action would affect objects that the user
             // cannot see.
@@ -118,8 +126,8 @@ package struct ObjectList: Sendable {
     }
 
     /// Updates the values of the rows, without adding, removing or moving any.
-    private mutating func refreshRowsInPlace() {
-        let freshRows = Dictionary(loaded.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
+    private mutating func refreshRowsInPlace(from allRows: [ObjectRow]) {
+        let freshRows = Dictionary(allRows.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
         rows = rows.map { freshRows[$0.ref] ?? $0 }
     }
 
@@ -137,7 +145,7 @@ package struct ObjectList: Sendable {
     private mutating func foldRows(if isWanted: Bool) {
         foldedCount = 0
         guard isWanted, rows.contains(where: \.isFoldable), !rows.allSatisfy(\.isFoldable) else { return }
-        let refsInUse = [hasUserChosenRow ? selection : nil, pendingSelection]
+        let refsInUse = refsInUse
         let remainingRows = rows.filter { !$0.isFoldable || $0.isProblem || refsInUse.contains($0.ref) }
         foldedCount = rows.count - remainingRows.count
         rows = remainingRows

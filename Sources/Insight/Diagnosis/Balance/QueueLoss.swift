@@ -157,6 +157,9 @@ struct QueueLoss: Sendable {
         continues ? nil : "lost \(count.counting("message")), the last \((now - lastGrewAt).asAge) ago: \(how)"
     }
 
+    /// The figure for a loss that is not going on; nil if it is.
+    var pastFigure: String? { continues ? nil : "\(count.brief) lost earlier" }
+
     /// The sum that shows the loss, in whole sentences.
     var evidence: [String] {
         let others = members.filter { $0 != queue }.map(\.name)

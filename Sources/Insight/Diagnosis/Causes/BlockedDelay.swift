@@ -33,6 +33,8 @@ struct BlockedDelay: ProblemRule {
             "a first message with a long TTL \(holds) back \(messagesBehind): none has left for \(blockedSeconds.asAge)"
     }
 
+    var figure: String { "none has left for \(blockedSeconds.asAge)" }
+
     var evidence: [String] {
         ["This delay queue has no TTL of its own, and only the message at its head can expire."]
             + (usualSeconds.map { ["Previously, messages left it after about \($0.asAge)."] } ?? [])

@@ -36,6 +36,8 @@ struct DeadLettersKeptBack: ProblemRule {
         return "\(count.counting("dead letter")) cannot leave: \(reason)"
     }
 
+    var figure: String { "\(count.brief) cannot leave" }
+
     var evidence: [String] { ["The queue keeps each dead letter until all target queues have confirmed it."] }
     var outlook: String? { "They count towards the length limit, and a purge deletes them." }
 

@@ -40,6 +40,17 @@ struct DeadLettersLost: ProblemRule {
         }
     }
 
+    var figure: String {
+        if let pastFigure = loss.pastFigure { return pastFigure }
+        let rate = loss.perSecond.briefRate
+        return switch loss.reason {
+        case .givenUp: "\(rate) out of retries"
+        case .notDeadLettered: "\(rate) as dead letters"
+        case .rejected(deliveryLimit: _?): "\(rate) at delivery limit"
+        default: "\(rate) are rejected"
+        }
+    }
+
     var evidence: [String] {
         guard case .notDeadLettered = loss.reason else { return loss.evidence }
         let ownKeys = "Dead letters keep their routing keys, and the dead-letter exchange may not route all of them."

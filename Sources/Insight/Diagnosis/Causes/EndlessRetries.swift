@@ -31,6 +31,8 @@ struct EndlessRetries: ProblemRule {
             : "\(waiting) loop through \(queue) endlessly: retries never succeed"
     }
 
+    var figure: String { "\(retries.count.brief) waiting to retry" }
+
     var evidence: [String] {
         [
             "On average, \(retries.failuresPerSecond.perSecond) fail, and \(retries.successesPerSecond.perSecond) succeed.",

@@ -71,6 +71,13 @@ struct ForwardingRefused: ProblemRule {
         return "full at \(limit.words): the \(forwarder.title) resends the refused messages\(losses)\(copies)"
     }
 
+    var figure: String {
+        switch limit {
+        case .messages(let count): "full at \(count.brief("message"))"
+        case .bytes: "full at \(limit.words)"
+        }
+    }
+
     var evidence: [String] {
         ["The queue refuses new messages, so the \(forwarder.title) returns them to its source and gets them again."]
     }

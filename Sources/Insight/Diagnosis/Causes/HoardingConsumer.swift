@@ -41,6 +41,8 @@ struct HoardingConsumer: ProblemRule {
         return "\(name) holds \(held.counting("message")) because \(reason), while \(othersAreIdle)"
     }
 
+    var figure: String { heldByOthers == nil ? "consumers hold all \(held.brief)" : "one consumer holds \(held.brief)" }
+
     var evidence: [String] {
         guard let heldByOthers else {
             return [

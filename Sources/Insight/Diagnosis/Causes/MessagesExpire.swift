@@ -61,6 +61,12 @@ struct MessagesExpire: ProblemRule {
             ? "\(rate) expire unread and are lost: \(fate.clause)" : "\(rate) expire unread; \(fate.clause)"
     }
 
+    var figure: String {
+        if let pastFigure = loss?.pastFigure { return pastFigure }
+        guard let rate = perSecond?.briefRate else { return "they will be lost" }
+        return fate.isLost ? "\(rate) expire unread" : "\(rate) dead-lettered"
+    }
+
     var evidence: [String] {
         let ending = perSecond == nil ? "." : "; the rest are no longer in the queue."
         let rates =
@@ -94,6 +100,8 @@ private struct ExpiryBeforeDueTime: Cause {
     var summary: String {
         "up to \(scheduled.counting("scheduled message")) will expire unread: the TTL of \(ttl.asAge) ends first"
     }
+
+    var figure: String { "up to \(scheduled.brief) will expire" }
 
     var evidence: [String] {
         ["A TTL runs from the publish, and not from the time for which a message is scheduled."]

@@ -112,6 +112,8 @@ struct MissedHeartbeats: ProblemRule {
             + "nothing has been finished for \(seconds.asAge)"
     }
 
+    var figure: String { "none finished for \(seconds.asAge)" }
+
     var evidence: [String] {
         [
             "The same message has been delivered \(attempts.counting("time")) without an ack, and \(ready.grouped) are ready.",

@@ -82,6 +82,8 @@ struct NoConsumer: ProblemRule {
         return growthPerSecond > 0 ? "nothing reads it, and it keeps filling: \(backlog)" : "no consumer: \(backlog)"
     }
 
+    var figure: String { ready.asBacklog(growing: growthPerSecond) }
+
     var size: Double { growthPerSecond }
 
     var evidence: [String] {

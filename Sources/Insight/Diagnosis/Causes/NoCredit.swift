@@ -28,6 +28,8 @@ struct NoCredit: ProblemRule {
     var summary: String {
         "\(clients.map(\.name).listed) has granted no credit for \(seconds.asAge), so it gets nothing: \(ready.grouped) ready"
     }
+
+    var figure: String { ready.asBacklog() }
     var evidence: [String] { ["Its AMQP 1.0 link is attached, holds no messages and has a credit of 0."] }
     var outlook: String? { forecast?.sentence }
 

@@ -62,6 +62,8 @@ struct RedeliveryLoop: ProblemRule {
         return "\(cause): a redelivery loop, \(redeliveriesPerSecond.perSecond) (\(period.asAverage))"
     }
 
+    var figure: String { "\(redeliveriesPerSecond.briefRate) redelivered" }
+
     var size: Double { redeliveriesPerSecond }
 
     var evidence: [String] {

@@ -43,13 +43,16 @@ struct SlowConsumers: ProblemRule {
         if let starved {
             return "higher-priority messages keep its consumers busy: \(starved.grouped) others never get a turn"
         }
+        let backlog = "consumers are slower than publishers: \(ready.grouped) ready"
+        guard overflowPerSecond != nil else { return "\(backlog), \(recentGrowth.asGrowth)/min" }
         // A queue that overflows is at its limit, so it has no growth to show.
-        let growth = overflowPerSecond == nil ? ", \(recentGrowth.asGrowth)/min" : ""
-        let rates = outPerSecond.map { consumeRate in
-            let arrivalRate = consumeRate + surplusPerSecond
-            return "; they take \(Figures.rate(consumeRate)) of \(arrivalRate.perSecond) (\(period.asAverage))"
-        }
-        return "consumers are slower than publishers: \(ready.grouped) ready\(growth)\(rates ?? "")"
+        guard let outPerSecond else { return backlog }
+        return "\(backlog); they take \(Figures.rate(outPerSecond)) of \((outPerSecond + surplusPerSecond).perSecond)"
+    }
+
+    var figure: String {
+        if let starved { return "\(starved.brief) never get a turn" }
+        return ready.asBacklog(growing: overflowPerSecond == nil ? recentGrowth : 0)
     }
 
     var size: Double { surplusPerSecond }

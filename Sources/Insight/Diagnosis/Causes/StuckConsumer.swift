@@ -72,6 +72,11 @@ struct StuckConsumer: ProblemRule {
         return "\(silence) \(name), which holds \(held.counting("message"))" + (areOthersWorking ? others : backlog)
     }
 
+    var figure: String {
+        let time = holders[0].seconds.asAge
+        return holders[0].isProven ? "\(held.brief) held, no ack in \(time)" : "prefetch full for \(time)"
+    }
+
     var evidence: [String] {
         guard holders[0].isProven else {
             return ["The broker does not count acks over STOMP, so the consumer may also be just too slow."]

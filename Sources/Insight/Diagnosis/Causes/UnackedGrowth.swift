@@ -44,6 +44,8 @@ struct UnackedGrowth: ProblemRule {
         "\(client?.name ?? "a consumer") leaks unacked messages, or takes more than it can process: \(unacked.grouped) held, +\(growthPerSecond.perSecond) on average"
     }
 
+    var figure: String { "\(unacked.brief) held, +\(growthPerSecond.briefRate)" }
+
     var evidence: [String] {
         ["On average, consumers get \(deliveriesPerSecond.perSecond) and acknowledge \(acksPerSecond.perSecond)."]
     }

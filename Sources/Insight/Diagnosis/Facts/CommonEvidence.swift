@@ -87,7 +87,7 @@ extension Double {
     /// Ages are capped at this many seconds, so that converting them to a `Duration` cannot overflow.
     private static let maxAgeSeconds = 1e9
     /// The lowest rate that is shown per second. Lower rates are shown per minute.
-    private static let minRatePerSecond = 0.1
+    static let minRatePerSecond = 0.1
 
     /// Formats this number of seconds in whole units: "45s", "12m".
     var asAge: String { Figures.wholeAge(.seconds(Swift.max(0, Swift.min(Self.maxAgeSeconds, self + 0.5)))) }

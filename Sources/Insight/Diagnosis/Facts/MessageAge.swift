@@ -23,12 +23,18 @@ package struct MessageAge: Hashable, Sendable, Codable {
     /// In this range, whole minutes would understate the age by more than a sixth.
     private static let minutesWithSeconds = 100..<300
 
-    /// "45s", "2m30s" or "≥9m".
-    package var text: String {
+    /// "45s" or "2m30s", even if the true age may be higher.
+    var time: String {
         let tens = seconds % 60 / 10
         let rest = Self.minutesWithSeconds.contains(seconds) && tens > 0 ? "\(tens)0s" : ""
-        return (mayBeHigher ? "≥" : "") + Figures.wholeAge(.seconds(seconds)) + rest
+        return Figures.wholeAge(.seconds(seconds)) + rest
     }
+
+    /// The age for a cell of a table: "45s" or "≥9m".
+    package var text: String { (mayBeHigher ? "≥" : "") + time }
+
+    /// The age for a sentence: "45s" or "at least 9m".
+    package var words: String { (mayBeHigher ? "at least " : "") + time }
 }
 
 extension MessageAge {

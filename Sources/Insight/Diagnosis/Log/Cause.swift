@@ -2,6 +2,9 @@
 package protocol Cause: Sendable {
     /// What is wrong, to follow the subject's name: "3 of 4 consumers have not acked for 4m".
     var summary: String { get }
+    /// The one figure that goes with the problem's headline, such as "1,008 waiting, +160/min". It names no object, and
+    /// is at most ``Problem/maxFigureWidth`` columns wide.
+    var figure: String { get }
     /// The observations that show the problem, in whole sentences.
     var evidence: [String] { get }
     /// What will happen if nobody acts; nil if there are no further consequences.

@@ -38,6 +38,12 @@ package struct Problem: Sendable {
         }
     }
 
+    /// An application that consumes one of a problem's queues. It need not be at fault.
+    package struct Consumer: Hashable, Sendable, Codable {
+        package let client: Client
+        package let queue: String
+    }
+
     /// No two ongoing problems of a log have the same key.
     package let key: Key
     /// This may change while the problem lasts.
@@ -71,11 +77,13 @@ package struct Problem: Sendable {
     var oldestMessage: MessageAge?
     /// The changes to its objects just before it began, the oldest first. They need not be its cause.
     package internal(set) var precedingChanges: [ObservedChange] = []
+    /// The applications that consume its queues. Empty if its cause names the clients at fault.
+    package internal(set) var consumers: [Consumer] = []
 
     /// What is wrong, marked if its figures are no longer current: "stale: no consumer: 12 ready".
     package var summary: String {
         let isUnexplainedSymptom = kind.isGeneral && parent == nil
-        let age = oldestMessage.map { "; oldest \($0.text)" } ?? ""
+        let age = oldestMessage.map { "; the oldest has waited \($0.words)" } ?? ""
         let text = cause.summary + age + (isUnexplainedSymptom ? "; the cause is unknown" : "")
         return switch freshness {
         case .current: text
@@ -253,6 +261,11 @@ extension Problem: Codable {
         let freshness: Freshness?
         let oldestMessage: MessageAge?
         let precedingChanges: [ObservedChange]?
+        /// Missing in files from before version 0.6.
+        let keyFigure: String?
+        let consumers: [Consumer]?
+
+        var figure: String { keyFigure ?? summary }
     }
 
     /// Decodes an ongoing problem. It has no chart, because charts are not stored.
@@ -262,7 +275,7 @@ extension Problem: Codable {
             key: record.key, severity: record.severity, objects: record.objects, cause: record, parent: record.parent,
             begin: record.begin, isBeginKnown: record.isBeginKnown, foundAt: record.foundAt, seenAt: record.seenAt,
             freshness: record.freshness ?? .current, oldestMessage: record.oldestMessage,
-            precedingChanges: record.precedingChanges ?? [])
+            precedingChanges: record.precedingChanges ?? [], consumers: record.consumers ?? [])
     }
 
     /// Writes the text of its cause, without the chart.
@@ -272,7 +285,7 @@ extension Problem: Codable {
             seenAt: seenAt,
             isBeginKnown: isBeginKnown, summary: cause.summary, evidence: cause.evidence, outlook: cause.outlook,
             remedies: cause.remedies, clients: cause.clients, freshness: freshness, oldestMessage: oldestMessage,
-            precedingChanges: precedingChanges
+            precedingChanges: precedingChanges, keyFigure: cause.figure, consumers: consumers
         ).encode(to: encoder)
     }
 }

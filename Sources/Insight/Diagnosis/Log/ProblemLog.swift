@@ -205,6 +205,17 @@ package struct ProblemLog: Sendable, Codable {
 }
 
 extension Problem {
+    /// A problem names at most this many consumers of each of this many queues.
+    private static let maxConsumers = 5
+    private static let maxConsumedQueues = 3
+
+    private static func consumers(of objects: [BrokerObject], _ facts: Facts) -> [Consumer] {
+        objects.filter { $0.type == .queue }.prefix(maxConsumedQueues).flatMap { queue in
+            let clients = facts.queue(queue.id)?.consumers.compactMap(\.client) ?? []
+            return clients.uniqued(on: \.name).prefix(maxConsumers).map { Consumer(client: $0, queue: queue.name) }
+        }
+    }
+
     /// Whether the readings that show this problem are out of date, because the broker is unreachable or a list that
     /// its rule needs has not arrived.
     fileprivate func lacksFreshData(_ observed: Observations) -> Bool {
@@ -235,6 +246,7 @@ extension Problem {
             foundAt: old?.foundAt ?? facts.now, seenAt: facts.now,
             chart: detection.severity > .info ? detection.chart.flatMap(Chart.init) : nil)
         precedingChanges = old?.precedingChanges ?? []
+        if severity > .info, cause.clients.isEmpty { consumers = Self.consumers(of: objects, facts) }
         if kind.isAboutWaiting, subject.type == .queue {
             // An age of a few seconds would only play the problem down.
             oldestMessage = facts.queue(subject.id)?.age.flatMap { Seconds($0.seconds) < facts.lag ? nil : $0 }

@@ -38,11 +38,14 @@ package struct Verdict: Sendable {
         /// The highest severity among the cause and its effects.
         package var severity: Problem.Severity { effects.map(\.severity).reduce(problem.severity, max) }
 
+        private var losesMessages: Bool { problems.contains { $0.kind.losesMessages && $0.severity == severity } }
+
         /// Whether this line should be listed before another. Problems of the cluster come first, because they may
-        /// cause the others. Otherwise the higher severity comes first.
+        /// cause the others. Otherwise the higher severity comes first, and then a loss of messages.
         package func isWorse(than other: Line) -> Bool {
             if problem.kind.isOfCluster != other.problem.kind.isOfCluster { return problem.kind.isOfCluster }
-            return severity > other.severity
+            if severity != other.severity { return severity > other.severity }
+            return losesMessages && !other.losesMessages
         }
     }
 

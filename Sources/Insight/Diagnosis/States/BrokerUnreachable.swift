@@ -13,6 +13,8 @@ struct BrokerUnreachable: ProblemRule {
     }
 
     var summary: String { reason }
+
+    var figure: String { "its state is unknown" }
     var evidence: [String] { ["Any other problems shown are based on its last response."] }
     var remedies: [Remedy] { [Remedy("Check the network, the credentials, and that the broker is running.")] }
 }

@@ -20,6 +20,8 @@ struct ClientsRefused: ProblemRule {
 
     var summary: String { (refusal.node == nil ? "a node " : "") + "refuses new clients: \(refusal.reason.text)" }
 
+    var figure: String { "refuses new clients" }
+
     var evidence: [String] {
         switch refusal.reason {
         case .reported: ["It fails the health check ready-to-serve-clients."]

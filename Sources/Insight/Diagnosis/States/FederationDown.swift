@@ -45,6 +45,8 @@ struct FederationDown: ProblemRule {
         guard let firstErrorLine = error?.prefix(while: { !$0.isNewline }) else { return headline }
         return "\(headline): \(firstErrorLine)"
     }
+
+    var figure: String { "\(resources.count.brief("link")) not running" }
     var size: Double { Double(resources.count) }
     var evidence: [String] { ["Not running: \(resources.count.counting("link")) to this upstream."] }
     var outlook: String? { "No messages arrive from the upstream. They wait there, as long as its limits allow." }

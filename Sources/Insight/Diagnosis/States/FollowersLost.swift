@@ -22,6 +22,8 @@ struct FollowersLost: ProblemRule {
     }
 
     var summary: String { "has lost \(most - connected) of \(most.counting("follower"))" }
+
+    var figure: String { "\(connected) of \(most) connected" }
     var size: Double { Double(most - connected) }
     var evidence: [String] { ["The leader lists \(connected.counting("follower")). Earlier, the cluster had \(most)."] }
     var outlook: String? {

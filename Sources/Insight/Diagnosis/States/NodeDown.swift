@@ -55,6 +55,18 @@ struct NodeDown: ProblemRule {
         }
     }
 
+    var figure: String {
+        let state =
+            switch node.state {
+            case .minority: "in a minority"
+            case .cutOff: "cut off"
+            case .down where node.seenFrom != nil: "unreachable"
+            case .draining: "in maintenance"
+            default: node.state.rawValue
+            }
+        return "\(state); \(serving) of \(nodes) up"
+    }
+
     var evidence: [String] {
         if hasSingleLeader { return ["It used to be the leader, and is not among the followers of the present one."] }
         let stateEvidence = node.evidence.map { ["It \($0)."] } ?? []

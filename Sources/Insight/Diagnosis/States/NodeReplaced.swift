@@ -44,6 +44,8 @@ struct NodeReplaced: ProblemRule {
             : "came back empty in place of \(formerNames.listed), which had \(count)"
     }
 
+    var figure: String { "had \(queues.brief("durable queue"))" }
+
     var evidence: [String] {
         let replacement =
             hasSameName

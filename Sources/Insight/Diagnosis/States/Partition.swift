@@ -16,6 +16,8 @@ struct Partition: ProblemRule {
     }
 
     var summary: String { "cannot reach \(unreachable.listed)" }
+
+    var figure: String { "cannot reach \(unreachable.count.brief("node"))" }
     var evidence: [String] { ["The nodes are running, but the network between them is or was down."] }
     var remedies: [Remedy] { [Remedy(.restartNode, "Repair the network between the nodes.")] }
 }

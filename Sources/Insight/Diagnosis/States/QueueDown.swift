@@ -67,6 +67,12 @@ struct QueueDown: ProblemRule {
         // The members of a queue in a minority may well be running, as during a partition and just after it.
         return state == "minority" ? "unavailable: most members are unreachable" : "unavailable: \(state)"
     }
+
+    var figure: String {
+        if isPaused { return "its deliveries are paused" }
+        if smallSide != nil { return "cut off by a partition" }
+        return state == "minority" ? "most members unreachable" : state
+    }
     var evidence: [String] {
         ["The broker reports the state \"\(state)\"." + (nodes.isEmpty ? "" : " The queue is on \(nodes.listed).")]
     }

@@ -39,6 +39,8 @@ struct ResourceAlarm: ProblemRule {
     }
 
     var summary: String { "\(resources.listed) alarm: all publishers are \(refusesPublishes ? "refused" : "blocked")" }
+
+    var figure: String { "\(resources.listed) alarm" }
     /// A mute ends when the size of its problem grows. So that a second alarm always ends a mute, the size is then the
     /// largest possible.
     var size: Double { resources.count > 1 ? .greatestFiniteMagnitude : 0 }

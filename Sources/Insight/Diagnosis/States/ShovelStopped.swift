@@ -44,6 +44,8 @@ struct ShovelStopped: ProblemRule {
         return "the shovel is not running" + detail
     }
 
+    var figure: String { isBlocked ? "its target blocks it" : "not running" }
+
     var evidence: [String] {
         let stateSentence = state.map { "Its state is \"\($0)\"." } ?? "It is defined, but no node reports it."
         guard let pending, pending > 0 else { return [stateSentence] }

@@ -26,6 +26,8 @@ struct UnfinishedConversion: ProblemRule {
     }
 
     var summary: String { "the conversion of \(names.queue.name) to a quorum queue is not finished" }
+
+    var figure: String { messages.map { "holds \($0.brief("message"))" } ?? "may hold messages" }
     var evidence: [String] {
         [
             "Its temporary queue holds \(messages?.counting("message") ?? "an unknown number of messages"), and no process is converting it."

@@ -47,6 +47,8 @@ struct VhostDown: ProblemRule {
     }
 
     var summary: String { "stopped on \(nodes.listed): its clients are refused there" }
+
+    var figure: String { "stopped on \(nodes.count.brief("node"))" }
     var size: Double { Double(nodes.count) }
     var evidence: [String] { ["The broker reports the vhost as stopped, although the node is running."] }
     var outlook: String? { "Unless the node is still starting, the vhost stays stopped until it is restarted." }

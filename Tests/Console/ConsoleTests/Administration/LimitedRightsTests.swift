@@ -115,7 +115,7 @@ func leadersForRights() throws {
         var state = try console(.monitoring, panel, closed: closed) { $0.listedQueues = QueuePageRequest() }
         _ = state.update(.resize(Size(columns: 200, rows: 55)), at: state.now)
         let line = try #require(state.lines.first { $0.contains(/mq-1 .*(running|leads)/) })
-        return line.contains(" 8+ ")
+        return line.contains(" ≥8 ")
     }
     for panel in [PanelID.nodes, .overview] {
         #expect(try leaders(panel, closed: ["team"]))

@@ -66,7 +66,7 @@ struct DashboardTests {
                 "no confirms:" + (columns > 80 ? " order-taker, 360/s" : ""),
             ],
             .unacked: ["Unacked 212", "payments 10/10", "invoices 50"],
-            .attention: ["Needs attention 3", "payments", "drops 12/s as unroutable:"],
+            .attention: ["Needs attention 3", "payments", "Messages are being lost audit", "12/s match no binding"],
             .queues: ["Queues", "payments", "211", "orders.eu", "1900", "≥4m"],
             .exchanges: [
                 "Exchanges", "orders", "820/s", columns > 80 ? "orders.eu 820/s" : "3 queues", "✖ no queue",
@@ -94,7 +94,7 @@ struct DashboardTests {
     func small() throws {
         var state = try dashboard(40, 10)
         #expect(state.lines[2] == " in 2400/s  out 1950/s  ready 31.2k")
-        #expect(state.missing(["audit", "drops 12/s as unroutable:"], in: .attention).isEmpty)
+        #expect(state.missing(["audit", "Messages are being lost", "12/s match no binding"], in: .attention).isEmpty)
         for title in ["Queues", "Exchanges", "Nodes", "Messages", "Confirms", "Unacked", "Needs attention"] {
             _ = state.press([.tab])
             #expect(state.lines.contains { $0.hasPrefix("╭─ \(title) ") }, "\(title)")
@@ -142,26 +142,32 @@ struct DashboardTests {
         var state = try dashboard(120, 40)
         #expect(
             state.box(.attention)[1...2] == [
-                ">✖ audit drops 12/s as unroutable: it has no binding (30s average) >4m b bind",
-                "▲ payments no ack for 4m from Bunny 10.0.4.19:50000, which holds 10 messages; 211 ready; oldest ≥4m >4m x close",
+                ">✖ Messages are being lost audit 12/s match no binding >4m b bind",
+                "▲ A consumer seems stuck payments 10 held, no ack in 4m >4m x close",
             ])
         _ = state.press(["j", "x"])
         #expect((state.dialog as? ConfirmDialog)?.consoleOrder.target.name == Fixture.channels[2].connectionName)
         let barred = try Fixture.console(monitor: Fixture.objects(), isReadOnly: true, panel: .overview)
         #expect(barred.box(.attention)[1].hasSuffix(">4m"))
+        #expect(barred.box(.attention).last == "12/s match no binding")
+        var narrow = try dashboard()
+        _ = narrow.press(["j"])
+        #expect(narrow.box(.attention).last?.hasSuffix("10 held, no ack in 4m x close") == true)
     }
 
     @Test("a stuck consumer whose queue is full is one line with both", arguments: ["reject-publish", "drop-head"])
     func stuckAndFull(overflow: String) throws {
         var queue = Fixture.stalled(ready: 5_000)
         queue.arguments = ["x-max-length": 5_000, "x-overflow": .string(overflow)]
-        let state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]), panel: .overview)
+        let state = try Fixture.console(columns: 120, monitor: Fixture.monitor(queues: [queue]), panel: .overview)
         let line = try #require(state.verdict.alarms.first)
         #expect(state.alarms == ["stuck-consumer payments"] && line.effects.map(\.kind) == [.queueFull])
         #expect(line.severity == (overflow == "drop-head" ? .critical : .warning))
         #expect(
             state.box(.attention)[2].contains(
-                overflow == "drop-head" ? "drops its oldest" : "refuses publishes at 2.0/s"))
+                overflow == "drop-head"
+                    ? "Messages are being lost payments 2.0/s dropped when full"
+                    : "A queue hits its limit payments 2.0/s refused when full"))
     }
 
     @Test("old dead letters are no alarm, and the key of their line sends them back")
@@ -172,7 +178,7 @@ struct DashboardTests {
             monitor.wiring.value = Wiring(bindings: [binding], consumers: [])
         }
         #expect(state.verdict.notes.map(\.problem.kind) == [.oldDeadLetters])
-        _ = state.press(["G", "k", .enter, "G", "M"])
+        _ = state.press(":diagnosis".map(Key.character) + [.enter, "G", "M"])
         #expect(state.panel == .diagnosis && state.form?.fields[1].text == "their origin" && state.form?.problem == nil)
         _ = state.press([.escape, "2", "/"] + Fixture.names[4].map(Key.character) + [.enter, "M"])
         #expect(state.panel == .queues && state.form?.fields[1].text == "their origin")
@@ -188,6 +194,30 @@ struct DashboardTests {
         examiner.examine(&monitor)
         let ages = Verdict(monitor.problems).alarms.map { $0.problem.age(at: .seconds(130)) }
         #expect(ages.first == "30s" && ages.dropFirst().allSatisfy { $0?.hasPrefix(">5m") == true }, "\(ages)")
+    }
+
+    @Test("why? names the application and its user, and y copies the problem there and in the overview")
+    func copy() throws {
+        var state = try dashboard(120, 40)
+        let effects = state.press(["j", "y"])
+        let texts = effects.compactMap { if case .copy(let text) = $0 { text } else { nil } }
+        let text = try #require(texts.first)
+        let client = try #require(state.verdict.alarms[1].problem.cause.clients.first)
+        let application = "\(client.name) (user \(try #require(client.user)))"
+        #expect(text.hasPrefix("Warning: payments: no ack for 4m") && text.contains("mq.example:15672, vhost /"))
+        #expect(text.contains("\n- \(application)\n") && text.contains("\nWhat you can do:\n"), "\(text)")
+        #expect(state.press([.enter, "y"]).contains(.copy(text)) && state.shows(application))
+    }
+
+    @Test("the boxes keep their heights while queues that have no problem go and return")
+    func steadyHeights() throws {
+        let extras = (1...6).map { Fixture.stub("reply-\($0)") }
+        var state = try dashboard(200, 55) { $0.queues.value?.items += extras }
+        let before = OverviewPanel.layout(state, focus: .queues).areas
+        state.receive(at: 61) { $0.queues.value?.items.removeLast(extras.count) }
+        #expect(OverviewPanel.layout(state, focus: .queues).areas.mapValues(\.rows) == before.mapValues(\.rows))
+        state.receive(at: 62) { $0.queues.value?.items += extras }
+        #expect(OverviewPanel.layout(state, focus: .queues).areas.mapValues(\.rows) == before.mapValues(\.rows))
     }
 
     @Test("a filter hides no problem")

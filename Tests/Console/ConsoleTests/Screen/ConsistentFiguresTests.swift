@@ -134,14 +134,18 @@ private struct Replay {
         if panel == .queues { try replay.select(name) }
         var seen: Set<Substring> = []
         while let frame = replay.nextFrame() {
-            guard let problem = frame.firstMatch(of: /slower than publishers: (\d+) ready/) else {
+            guard
+                let problem = frame.firstMatch(
+                    of: /(?:slower than publishers: |too slow  \S+ +)(\d+) (?:ready|waiting)/)
+            else {
                 continue
             }
             #expect(cell("READY", in: frame) == problem.1, "\(frame)")
             let age = try #require(cell("AGE", in: frame))
             #expect(
                 replay.state.monitor.problems.open.contains {
-                    $0.subject.name == name && $0.summary.hasSuffix("; oldest \(age)")
+                    $0.subject.name == name
+                        && $0.summary.hasSuffix(" has waited \(age.replacing("≥", with: "at least "))")
                 })
             let chart = replay.state.monitor.history.queue(QueueID(vhost: vhost, name: name))
             #expect(chart.last?.ready == Double(problem.1))

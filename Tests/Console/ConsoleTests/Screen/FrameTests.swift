@@ -22,18 +22,18 @@ func listAt80() throws {
             ╭─ 9 queues ──────────────────────────────────────── ready 31.2k  unacked 212 ─╮
             │ NAME                            READY▼    AGE  UNACKED   IN/s   OUT/s   CONS │
             │ invoices                         28.4k   ≥90s       50    310     190      1 │
-            │ orders.eu                         1900    ≥0s       96    820     818      3 │
-            │ orders.us                          640    ≥0s       41    610     612      3 │
+            │ orders.eu                         1900      –       96    820     818      3 │
+            │ orders.us                          640      –       41    610     612      3 │
             │>payments                           211    ≥4m   10/10!    2.0       0      1 │
             │ orders.eu.de.retail.dead-letter     57    ≥4m        0      0       0      0 │
-            │ audit.tx                            12    ≥0s        3     88      88      1 │
-            │ mail                                 4    ≥0s       12    240     239      1 │
+            │ audit.tx                            12      –        3     88      88      1 │
+            │ mail                                 4      –       12    240     239      1 │
             │ amq.gen-7fQ2cXyTz0Lk3vB9wA           0               0      0       0      1 │
             │ reports                              –      –        –      –       –      – │
             ╰──────────────────────────────────────────────────────────────────────────────╯
             ╭─ payments ───────────────────────────────────────────────────────────────────╮
             │ payments: no ack for 4m from 10.0.4.17:50112, which holds 10 messages; 211   │
-            │ ready; oldest ≥4m.                                                           │
+            │ ready; the oldest has waited at least 4m.                                     │
             """)
     #expect(state.texts[19] == "ready 211" && state.lines[22].isEmpty)
     #expect(state.lines[23] == " enter open  c declare  p purge  ^d delete  / filter  s sort     ? help  q quit")
@@ -90,7 +90,7 @@ func everySize(columns: Int, rows: Int) throws {
 @Test("wide screens have more columns and the charts of the selected queue")
 func wide() throws {
     let at120 = try Fixture.console(columns: 120, rows: 40).texts
-    #expect(at120[3].contains("TYPE READY▼ TREND AGE OUTLOOK UNACKED IN/s OUT/s CONSUMERS"))
+    #expect(at120[3].contains("TYPE READY▼ TREND AGE FORECAST UNACKED IN/s OUT/s CONSUMERS"))
     #expect(at120[14] == "invoices")
     #expect(at120.contains("in 310/s · out 190/s · acked 190/s · unacked 50") && at120.contains("ready 28.4k"))
     let at200 = try Fixture.console(columns: 200, rows: 48).texts
@@ -113,7 +113,7 @@ func detail() throws {
     #expect(effects.last == .monitor(.select(QueueID(vhost: "/", name: "payments"))))
     let lines = state.lines
     #expect(state.texts[2] == "queue payments")
-    #expect(lines[3] == " state running  ready 211  unacked 10/10!  oldest ≥4m  consumers 1  bytes –")
+    #expect(lines[3] == " state running  ready 211  unacked 10/10!  oldest at least 4m  consumers 1  bytes –")
     #expect(lines[4] == " vhost /  classic, durable  on rabbit@mq-1")
     #expect(state.texts.contains("in 2.0/s · out 0/s · acked 0/s · unacked 10"))
     #expect(lines.contains("   CLIENT              PREFETCH  ACK USER TAG"))

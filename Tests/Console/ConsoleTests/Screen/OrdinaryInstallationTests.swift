@@ -70,7 +70,7 @@ private enum Company {
 struct OrdinaryInstallationTests {
     private let usual = Size(columns: 120, rows: 36)
 
-    @Test("goldens: its overview, its queues and its folded queues at three sizes")
+    @Test("goldens: its overview, its folded queues and all its queues at three sizes")
     func goldens() throws {
         var seen = ""
         for size in [Size(columns: 80, rows: 24), usual, Size(columns: 200, rows: 55)] {
@@ -85,6 +85,7 @@ struct OrdinaryInstallationTests {
     @Test("at 120 columns no name of a work queue or a dead-letter queue is cut", arguments: Company.services.suffix(2))
     func wholeNames(service: String) throws {
         var state = try Company.console(usual, .queues)
+        _ = state.press(["Z"])
         for name in [service, service + ".dlq"] {
             while state.list.selection?.id.name != name, state.list.cursor < 59 { _ = state.press(["j"]) }
             #expect(state.lines.contains { $0.hasPrefix(">") && $0.contains(" \(name) ") })
@@ -107,11 +108,41 @@ struct OrdinaryInstallationTests {
         #expect(texts.contains { $0.contains("tax-report-export") && $0.contains("empty in 14m") })
     }
 
-    @Test("one key folds the retry and dead-letter queues into the rows of the 12 work queues")
+    @Test("the Queues panel opens with the rows of the 12 work queues, and one key lists all 60")
     func fold() throws {
         var state = try Company.console(usual, .queues)
-        _ = state.press(["Z"])
         #expect(state.list.rows.map(\.ref.id.name).sorted() == Company.services.sorted())
+        #expect(state.shows("Z lists the retry and dead-letter queues too"))
+        _ = state.press(["Z"])
+        #expect(state.list.rows.count == 60)
+    }
+
+    @Test("a filtered list, an export and a snapshot have every queue, and the shell keeps its columns")
+    func everyQueue() throws {
+        var state = try Company.console(usual, .queues)
+        #expect(TableExport(state.list).rows.count == 60)
+        let snapshot = Snapshot(of: state.monitor, settings: state.settings, size: usual)
+        let heads = try #require(snapshot.table.first)
+        #expect(snapshot.table.count == 61 && heads.contains("OUTLOOK") && !heads.contains("DEAD"))
+        #expect(snapshot.text.contains(".dlq"))
+        _ = state.enter(text: "/ready>=0") + state.press([.enter])
+        #expect(state.list.rows.count == 60)
+    }
+
+    @Test("a dead-letter queue that the user has selected stays selected when the filter is cleared")
+    func keptSelection() throws {
+        var state = try Company.console(usual, .queues)
+        _ = state.enter(text: "/billing.payment-capture") + state.press([.enter])
+        let queue = ObjectRef.queue(QueueID(vhost: "billing-prod", name: "billing.payment-capture.dlq"))
+        state.list.select(queue)
+        _ = state.press([.escape])
+        #expect(state.list.selection == queue && state.list.rows.count == 13)
+    }
+
+    @Test("the overview's queues show their rates in and out", arguments: [120, 200])
+    func rates(columns: Int) throws {
+        let lines = try Company.console(Size(columns: columns, rows: 36), .overview).lines
+        #expect(lines.contains { $0.contains(/NAME +READY.* IN\/s +OUT\/s/) })
     }
 
     @Test("the overview has a row for each service, and no empty queue comes before a backlog or dead letters")
@@ -125,8 +156,16 @@ struct OrdinaryInstallationTests {
     @Test("a key on a folded row says which queue it acts on", arguments: [PanelID.overview, .queues])
     func foldedRow(panel: PanelID) throws {
         var state = try Company.console(usual, panel)
-        _ = state.press(panel == .queues ? ["Z", "p"] : ["p"])
-        #expect(state.shows("This applies only to billing.invoice-generation, not to the 4 queues folded into its row"))
+        _ = state.press(["p"])
+        #expect(
+            state.shows("This applies only to billing.invoice-generation, not to its 4 retry and dead-letter queues"))
+    }
+
+    @Test("a key on marked rows says that their retry and dead-letter queues are left alone")
+    func markedRows() throws {
+        var state = try Company.console(usual, .queues)
+        _ = state.press([" ", " ", "p"])
+        #expect(state.status?.text.contains("billing.tax-report-export, not to their 8 retry and dead") == true)
     }
 
     @Test("the bare name of a flag is not taken for the answer that there are none")
@@ -174,10 +213,13 @@ struct OrdinaryInstallationTests {
         #expect(state.list.rows.count == count)
     }
 
-    @Test("two different names never look the same", arguments: 8...30)
+    @Test("a shortened name has an ellipsis and fills its column, and no two look the same", arguments: 8...30)
     func distinct(width: Int) {
         let names = Company.services.flatMap { [$0, $0 + ".dlq"] }
         let shown = TextWidth.cutDistinct(names, width)
+        for (name, text) in zip(names, shown) where name != text {
+            #expect(text.contains("…") && TextWidth.of(text) == width, "\(text)")
+        }
         #expect(Set(shown).count == names.count && shown.allSatisfy { TextWidth.of($0) <= width })
     }
 
@@ -191,10 +233,10 @@ struct OrdinaryInstallationTests {
             TextWidth.cutDistinct(names, 19) == [
                 "…invoice-generation", "invoice-g…retry.30s", "billing.tax", "lonely.lo…f-a-queue",
             ])
-        #expect(TextWidth.cutDistinct([names[0]], 18, among: names) == ["invoice-generation"])
+        #expect(TextWidth.cutDistinct([names[0]], 23, among: names) == ["bill…invoice-generation"])
         #expect(
             TextWidth.cutDistinct(["orders.production.queue", "mail.production.queue"], 18) == [
-                "orders.production…", "mail.production…",
+                "orders.production…", "mail.production.q…",
             ])
     }
 
@@ -217,6 +259,7 @@ struct OrdinaryInstallationTests {
     func wholeNameInDialog(key: Key) throws {
         var state = try Company.console(Size(columns: 44, rows: 40), .queues)
         let name = "notifications.customer-webhook-outbound.retry.30s"
+        _ = state.press(["Z"])
         state.list.select(.queue(QueueID(vhost: "notifications-prod", name: name)))
         _ = state.press([key])
         let inside = state.render().text.split(separator: "\n").compactMap { $0.firstMatch(of: /│ ([^│ ]+) *│/)?.1 }

@@ -61,7 +61,7 @@ import WarrenTerminal
         let wanted: [(PanelID, [String])] = [
             (
                 .queues,
-                ["1 Overview", "8 Policies", "9 Consumers", "TYPE", "OUTLOOK", "CONSUMERS", "quorum"]
+                ["1 Overview", "8 Policies", "9 Consumers", "TYPE", "FORECAST", "CONSUMERS", "quorum"]
             ),
             (.channels, ["MODE", "PREFETCH", "UNCONFIRMED", "confirms"]), (.exchanges, ["ALTERNATE", "fanout"]),
             (.nodes, ["MEMORY/LIMIT", "rabbit@mq-3"]),
@@ -81,7 +81,7 @@ import WarrenTerminal
         let heads = try [PanelID.queues, .exchanges].map { try Fixture.console(monitor: monitor, panel: $0).texts[3] }
         #expect(
             heads == [
-                "NAME READY▼ AGE OUTLOOK UNACKED IN/s OUT/s CONSUMERS",
+                "NAME READY▼ AGE FORECAST UNACKED IN/s OUT/s CONSUMERS",
                 "EXCHANGE▲ TYPE ALTERNATE IN/s OUT/s IN",
             ])
     }

@@ -137,9 +137,9 @@ package enum NodeRows {
         return Row(.node(info.name), node, words: "\(info.name): \(NodeWords.text(info, context))", role: role)
     }
 
-    /// A count of queues, with "+" if not all queues are loaded.
+    /// A count of queues, with "≥" if not all queues are loaded.
     package static func queueCountText(_ count: Int, _ context: NodeContext) -> String {
-        Figures.count(count) + (context.countsAllQueues ? "" : "+")
+        (context.countsAllQueues ? "" : "≥") + Figures.count(count)
     }
 
     package static func alarms(_ node: NodeInfo) -> [String] { Alarm.all(of: node).map(\.rawValue) }

@@ -60,7 +60,9 @@ package struct DiagnosisPanel: ListPanel {
     }
 
     /// Makes the open action show the "Why?" view of the selected row itself, and not the object that has the problem.
+    /// Likewise, the copy action copies the problem.
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
+        if action == .copy, let line = state.selectedProblem { return [.copy(state.report(of: line))] }
         guard action == .open, state.list.opened == nil, let selection = state.list.selection else { return nil }
         return [.open(selection)]
     }

@@ -11,6 +11,7 @@ import WarrenTerminal
 struct WhyView {
     private static let chartRows = 5...14
     private static let maxListedEffects = 100
+    private static let maxListedApplications = 5
     /// A box has an upper and a lower border.
     private static let borderRows = 2
     /// The columns that the text cannot use: a border and a blank column on each side, and the indent of a row.
@@ -58,6 +59,7 @@ struct WhyView {
         if let parent = state.monitor.problems.open.first(where: { $0.key == problem.parent }) {
             add("Caused by " + parent.sentence, opens: parent.ref)
         }
+        addApplications(of: line)
         detail.head("EVIDENCE")
         for sentence in cause.evidence { add(sentence) }
         let changes = line.problems.flatMap(\.precedingChanges).uniqued(on: \.number).sorted { $0.seenAt < $1.seenAt }
@@ -75,10 +77,20 @@ struct WhyView {
         }
     }
 
+    private mutating func addApplications(of line: Verdict.Line) {
+        let applications = line.problem.applications
+        guard !applications.isEmpty else { return }
+        detail.head(applications.count == 1 ? "APPLICATION" : "APPLICATIONS")
+        for application in applications.prefix(Self.maxListedApplications) { add(application) }
+        let hiddenCount = applications.count - Self.maxListedApplications
+        if hiddenCount > 0 { add("and \(hiddenCount.grouped) more", .dim) }
+    }
+
     /// Adds what the user can do. The last entry offers to mute or unmute the problem.
     private mutating func addRemedies(of line: Verdict.Line) {
         detail.head("WHAT YOU CAN DO")
         for remedy in line.remedies { add(remedy.text, key: remedy.action?.action) }
+        if !state.isSnapshot { add("Copy this problem as text, to send it to a colleague.", key: .copy) }
         if let muteEnd = state.muting.mutedUntil(line.problem) {
             let duration = muteEnd.isFinite ? "until \(state.clock.dayAndTime(muteEnd))" : "permanently"
             add("Unmute this problem; it is muted \(duration).", key: .mute)

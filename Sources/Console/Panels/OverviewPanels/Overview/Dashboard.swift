@@ -64,7 +64,7 @@ struct Dashboard: Sendable {
         func isListed(_ row: QueueRow) -> Bool {
             row.severityWithFamily > .info || row.id == selected || !row.isRetryQueue
         }
-        let foldedRows = QueueFamily.fold(rows, except: selected, context)
+        let foldedRows = QueueFamily.fold(rows, context) { $0.id == selected }
         foldedCount = rows.count - foldedRows.count
         addQueues(foldedRows.filter(isListed))
         addUnacked(rows.filter { $0.mayHoldDeliveries && isListed($0) })

@@ -20,7 +20,6 @@ package struct OverviewPanel: BackgroundPanel {
         ("Exchanges", "no broker reports a rate per binding, so each queue shows all that it receives"),
         ("Queues", "DEAD and RETRY count the messages in a queue's dead-letter and retry queues, which have no row"),
         ("Trends", "each has its own scale, and is drawn only after a change of ten messages or more"),
-        ("Charts", "a + at the top of a scale means that an earlier spike went beyond it"),
         ("Unacked", "deliveries that consumers hold, their prefetch limit, and the time since the last ack"),
     ]
     package static let actions = PanelActions(
@@ -36,6 +35,7 @@ package struct OverviewPanel: BackgroundPanel {
     var dashboard = Dashboard()
     var traffic = TrafficLog()
     var ranking = QueueRanking()
+    private var heldRows = HeldRows()
     /// The box and the rows that the user has chosen.
     private var chosenBox: DashboardBox?
     private var chosenRows: [DashboardBox: ObjectRef] = [:]
@@ -105,7 +105,12 @@ package struct OverviewPanel: BackgroundPanel {
             traffic = TrafficLog()
             traffic.record(state.monitor)
         }
-        guard state.panel == .overview, !hasSameLists else { return }
+        guard state.panel == .overview else {
+            heldRows = HeldRows()
+            return
+        }
+        guard !hasSameLists else { return }
+        heldRows.update(state)
         let previousDashboard = dashboard
         let rows = state.loadedQueues
         dashboard = Dashboard(
@@ -143,8 +148,8 @@ package struct OverviewPanel: BackgroundPanel {
     }
 
     package static func layout(_ state: any PanelContext, focus: DashboardBox) -> DashboardLayout {
-        DashboardLayout(state.panelSize, focus: focus, queuesWidth: QueuesBox(state).wantedColumns) {
-            $0.view(state).wantedRows
+        DashboardLayout(state.panelSize, focus: focus, queuesWidth: QueuesBox(state).wantedColumns) { box in
+            max(box.view(state).wantedRows, state[Self.self].heldRows[box])
         }
     }
 
@@ -169,7 +174,7 @@ package struct OverviewPanel: BackgroundPanel {
     package static func targetNote(_ state: any PanelContext) -> String? {
         guard focus(state) == .queues, let id = selection(state)?.id else { return nil }
         let row = state[Self.self].dashboard.queues.first { $0.id == id }
-        return row?.foldNote(unfoldingKey: state.keyName(opening: .queues))
+        return row.map { [$0] }?.foldNote(unfoldingKey: state.keyName(opening: .queues))
     }
 
     /// Refuses one of the ``rowActions`` if the selected object is of the wrong kind. Closing connections is also
@@ -206,9 +211,8 @@ package struct OverviewPanel: BackgroundPanel {
         }
         // Remember the row, so that it stays selected during the action even if the rows are reordered.
         if action.needsSelection { select(ref, in: box) }
+        if action == .copy, let line = ref.flatMap(state.problem) { return [.copy(state.report(of: line))] }
         guard action == .open else { return nil }
-        let isAuditSummaryLine = ref == AttentionBox.audit
-        if isAuditSummaryLine { return [.enter(.audit, at: nil)] }
         // A problem opens its "Why?" view. Any other row opens the panel that shows its subject in full.
         if let ref, state.problem(at: ref) != nil { return [.open(ref)] }
         let isListedInPanel = ref?.panel == box.panel && box != .attention

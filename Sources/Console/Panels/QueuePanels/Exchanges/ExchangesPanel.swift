@@ -102,6 +102,6 @@ extension ObjectRef {
 extension Action {
     static let unfoldBuiltIns = Action(
         name: "built-ins", defaultKeys: ["="], label: "built-ins",
-        description: "list the unused built-in exchanges too, or fold them again", group: .list, footerRank: 6,
+        description: "list the unused built-in exchanges too, or hide them again", group: .list, footerRank: 6,
         run: { _ in [.toggleFoldedRows] })
 }

@@ -119,7 +119,7 @@ enum QueueDetailView {
             ("state", queue.state ?? Figures.notProvided), ("ready", row.readyText),
             ("unacked", row.unackedText + (row.isStalled ? "!" : "")),
         ]
-        let ageFigures = row.age.map { [("oldest", $0.text)] } ?? []
+        let ageFigures = row.age.flatMap { $0.seconds > 0 ? [("oldest", $0.words)] : nil } ?? []
         let trailingFigures: [(String, String)] =
             ageFigures + [
                 ("consumers", Figures.count(queue.consumers)), ("bytes", Figures.bytes(queue.messageBytes)),

@@ -2,8 +2,8 @@ import WarrenBasics
 import WarrenChanges
 package import WarrenConsoleKit
 package import WarrenDiagnosis
-package import WarrenManagementModel
-import WarrenPanelKit
+import WarrenManagementModel
+package import WarrenPanelKit
 import WarrenTerminal
 
 /// The retry and dead-letter queues that are folded into the row of a work queue.
@@ -34,13 +34,14 @@ package struct QueueFamily: Sendable {
     }
 
     /// Folds queues such as `orders.retry` and `orders.dlq` into the row of `orders`, if that queue is listed.
-    package static func fold(_ rows: [QueueRow], except unfolded: QueueID? = nil, _ context: QueueContext) -> [QueueRow]
+    package static func fold(_ rows: [QueueRow], _ context: QueueContext, except keepsRow: (QueueRow) -> Bool)
+        -> [QueueRow]
     {
         let listedIDs = Set(rows.map(\.id))
         var families: [QueueID: QueueFamily] = [:]
         var remainingRows: [QueueRow] = []
         for row in rows {
-            guard row.id != unfolded, let (workQueue, holdsDeadLetters) = membership(of: row.id, among: listedIDs)
+            guard let (workQueue, holdsDeadLetters) = membership(of: row.id, among: listedIDs), !keepsRow(row)
             else {
                 remainingRows.append(row)
                 continue
@@ -83,6 +84,22 @@ extension [QueueRow] {
 
     /// The colour of the worst problem of these queues; nil if they have none.
     package var problemRole: ThemeRole? { filter(\.isProblem).map(\.severity).max()?.role }
+
+    /// Says which queues an action on these rows applies to; nil if no queues are folded into them.
+    package func foldNote(unfoldingKey: String) -> String? {
+        let foldedCount = foldedQueues.count
+        guard foldedCount > 0 else { return nil }
+        let others =
+            foldedCount == 1 ? "retry or dead-letter queue" : "\(foldedCount.grouped) retry and dead-letter queues"
+        return "This applies only to \(map(\.id.name).listed), not to \(count == 1 ? "its" : "their") \(others). "
+            + "\(unfoldingKey) lists each queue."
+    }
+
+    /// The queues that are folded into these rows.
+    var foldedQueues: [QueueRow] { flatMap { $0.family?.members ?? [] } }
+
+    /// These queues, each followed by those that are folded into its row.
+    var unfolded: [QueueRow] { flatMap { [$0] + ($0.family?.members ?? []) } }
 }
 
 extension Column<QueueRow> {
@@ -96,16 +113,17 @@ extension Column<QueueRow> {
 }
 
 extension Action {
-    static let fold = Action(
-        name: "fold", defaultKeys: ["Z", .function(5)], label: "fold",
-        description: "show a queue with its retry and dead-letter queues as one row, or unfold them", group: .list,
+    package static let fold = Action(
+        name: "fold", defaultKeys: ["Z", .function(5)], label: "retry queues",
+        description: "list the retry and dead-letter queues, or count them in their work queue's row", group: .list,
         footerRank: 6,
         run: { state in
+            let isFolded = QueuesPanel.isFolded(state)
             let note =
-                state[QueuesPanel.self].isFolded
+                isFolded
                 ? "Every queue has its own row."
-                : "Retry and dead-letter queues are folded. Actions apply only to the queue that is named."
-            return [QueuesPanel.change { $0.isFolded.toggle() }, .reload(.queues), .note(note)]
+                : "RETRY and DEAD count the messages in each queue's retry and dead-letter queues."
+            return [QueuesPanel.change { $0.prefersFolded = !isFolded }, .reload(.queues), .note(note)]
         })
 }
 
@@ -113,13 +131,6 @@ extension QueueRow {
     /// The severity of the worst problem of this queue or of one that is folded into its row.
     package var severityWithFamily: Problem.Severity {
         family?.members.map(\.severity).reduce(severity, max) ?? severity
-    }
-
-    /// Says which queue an action on this row applies to; nil if no queues are folded into it.
-    package func foldNote(unfoldingKey: String) -> String? {
-        guard let count = family?.members.count else { return nil }
-        return "This applies only to \(id.name), not to the \(count.counting("queue")) folded into its row. "
-            + "\(unfoldingKey) lists each queue."
     }
 
     /// Whether the queue holds messages for a retry. The diagnosis recognises such a queue only while it has messages,

@@ -2,6 +2,7 @@ package import WarrenConsoleKit
 package import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
+import WarrenTerminal
 
 /// Lets the broker sort and filter the queues, because there may be too many to load. The broker sends one page at a
 /// time. With many queues, the monitor builds the page itself from the message counts of all queues
@@ -43,6 +44,21 @@ struct QueuePager: ListArranger {
         request.descending = order.isDescending
         request.page = 1
         return request
+    }
+
+    /// Folds retry and dead-letter queues into the row of their work queue. One with a problem keeps its own row.
+    func merging(_ rows: [ObjectRow], except inUse: Set<ObjectRef>, _ state: any PanelContext) -> [ObjectRow] {
+        guard state.panel == .queues, QueuesPanel.isFolded(state) else { return rows }
+        let queues = QueueFamily.fold(rows.compactMap(\.queueRow), QueueContext(state)) {
+            $0.isProblem || inUse.contains(.queue($0.id))
+        }
+        let queuesByID = Dictionary(queues.map { ($0.id, $0) }) { first, _ in first }
+        return rows.compactMap { row in
+            guard let queue = queuesByID[row.ref.id] else { return nil }
+            var row = row
+            row.item = queue
+            return row
+        }
     }
 
     /// Sorts the rows if the console is responsible for `order`. Otherwise the broker has sorted them, and `order` is
@@ -116,7 +132,7 @@ struct QueuePager: ListArranger {
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {
         guard let page = state.monitor.queues.value else { return [] }
         var parts = countParts(page, scope, state) + sortWarnings(page, scope, state)
-        if state[QueuesPanel.self].isFolded { parts.append(("folded", .badge)) }
+        parts += foldParts(state)
         parts += filterParts(scope, state)
         if let note = QueuesPanel.unusedNote(state.list) { parts.append((note, .warning)) }
         parts += state.monitor.counted?.summary(state) ?? []
@@ -125,6 +141,15 @@ struct QueuePager: ListArranger {
             parts.append(("loading …", .dim))
         }
         return parts
+    }
+
+    /// Says which key lists the queues that are folded into other rows, if there are any.
+    private func foldParts(_ state: any PanelContext) -> [(String, ThemeRole)] {
+        guard state.list.rows.contains(where: { $0.queueRow?.family != nil }) else { return [] }
+        let minColumnsForLongHint = 100
+        let queues =
+            state.panelSize.columns < minColumnsForLongHint ? "them all" : "the retry and dead-letter queues too"
+        return [("\(state.keyName(of: .fold)) lists \(queues)", .dim)]
     }
 
     /// The number of queues, or the range and the page number if they do not fit on one page.
@@ -215,7 +240,7 @@ enum QueueHistorySort: String, CaseIterable {
         switch self {
         case .trend: "trend"
         case .age: "age of the oldest message"
-        case .outlook: "outlook"
+        case .outlook: "time until full or empty"
         }
     }
 }

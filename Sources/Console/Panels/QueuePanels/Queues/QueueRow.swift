@@ -104,8 +104,14 @@ package final class QueueRow: Sendable {
     /// The most that its age can be, in seconds; nil if that is ``ageSeconds``.
     var maxAgeSeconds: Double? { queue.isStream ? nil : age?.upperBound }
 
-    /// "4m", "≥9m" or "–". Empty for an empty queue and for a stream, in which no message waits.
-    package var ageText: String { age?.text ?? (ageSeconds == nil ? Figures.notProvided : "") }
+    /// "4m", "≥9m" or "–". Empty if no message waits, as in a stream or a queue whose messages only pass through.
+    package var ageText: String {
+        guard let age else { return ageSeconds == nil ? Figures.notProvided : "" }
+        guard age.seconds == 0 else { return age.text }
+        if queue.messagesReady == 0 { return "" }
+        // A lower bound of 0 says nothing.
+        return age.mayBeHigher ? Figures.notProvided : age.text
+    }
 
     package var waitsTooLong: Bool { hasProblem(.waitLimitExceeded) }
 

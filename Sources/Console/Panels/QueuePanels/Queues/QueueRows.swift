@@ -70,8 +70,8 @@ enum QueueRows {
             $0.written { $0.readyText + ($0.overflows && !$0.isPurgePending ? "!" : "") }
                 .styled { $0.overflows ? $0.severity.role : nil }.styled(.stale, if: \.isPurgePending)
         },
-        .init(ofRow: .folded("RETRY", "messages in its folded retry queues", \.family?.retries).id("retry")),
-        .init(ofRow: .folded("DEAD", "messages in its folded dead-letter queues", \.family?.deadLetters).id("dead")),
+        .init(ofRow: .folded("RETRY", "messages in its retry queues", \.family?.retries).id("retry")),
+        .init(ofRow: .folded("DEAD", "messages in its dead-letter queues", \.family?.deadLetters).id("dead")),
         .init(
             ofRow: .number("TREND", 10, 6, "ready messages over the last minute, each queue on its own scale") { row in
                 // A trend is sorted by its size relative to the backlog.
@@ -85,8 +85,9 @@ enum QueueRows {
             by: .age),
         .init(ofRow: .field("net", "change in ready messages over the last minute", count: \.outlook.netPerMinute)),
         .init(
-            ofRow: .number("OUTLOOK", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)
-                .aligned(right: false).written(\.outlook.text).styled(\.outlookRole).id("outlook"), by: .outlook),
+            ofRow: .number("FORECAST", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)
+                .aligned(right: false).written(\.outlook.text).styled(\.outlookRole).id("outlook").plainTitle(
+                    "OUTLOOK"), by: .outlook),
         .init(
             .count(
                 "UNACK", unackedWidth, 0,
@@ -131,7 +132,9 @@ enum QueueRows {
                 .minTableWidth(140)
                 .field("held", "delayed messages and dead letters together")
                 .written { $0.heldBack > 0 ? Figures.count($0.heldBack) : "" }.hiddenIfEmpty),
-        .init(.field("delayed", "messages that are scheduled, or wait for a delayed retry", count: { $0.messagesDelayed })),
+        .init(
+            .field("delayed", "messages that are scheduled, or wait for a delayed retry", count: { $0.messagesDelayed })
+        ),
         .init(.field("returned", "ready messages that were delivered before", count: { $0.messagesReturned })),
         .init(
             .field(
@@ -172,24 +175,21 @@ enum QueueRows {
     /// The key by which the console sorts each column that is shown.
     static let historySorts = all.filter(\.shown.isShown).map(\.historySort)
 
-    /// Builds the rows of the queues. In the Queues panel, retry and dead-letter queues are folded if the user has
-    /// asked for that.
     static func rows(_ queues: [QueueInfo], _ state: any PanelContext) -> [Row<QueueRow>] {
         let selectedID = state.monitor.queue.value?.id
         let consumers = state.monitor.queue.value?.consumerDetails
         let context = QueueContext(state)
         // The vhost is also shown whenever the queues belong to more than one.
         let showsVhost = state.monitor.showsVhost || queues.contains { $0.vhost.exact != queues[0].vhost.exact }
-        var rows = queues.map { queue in
+        let rows = queues.map { queue in
             var queue = queue
             // The broker's list has no consumers, so add those that were fetched separately for the selected queue.
             if let consumers, queue.id == selectedID { queue.consumerDetails = consumers }
             return QueueRow(queue, context)
         }
-        if state.panel == .queues, state[QueuesPanel.self].isFolded { rows = QueueFamily.fold(rows, context) }
         // A row has no description, because the listing makes one for the selected queue only.
         return rows.map { row in
-            let severity = row.severityWithFamily
+            let severity = row.severity
             return Row(
                 .queue(row.id), row, showsVhost: showsVhost, role: severity > .info ? severity.role : .dim,
                 isUrgent: severity == .critical || row.isStalled || row.overflows)
@@ -213,8 +213,7 @@ enum QueueRows {
 
     /// The totals of the listed queues, not of the whole broker. A queue without figures adds nothing.
     static func totals(_ rows: [ObjectRow]) -> String {
-        let rowsIncludingFolded = rows.compactMap(\.queueRow).flatMap { [$0] + ($0.family?.members ?? []) }
-        let queues = rowsIncludingFolded.map(\.queue)
+        let queues = rows.compactMap(\.queueRow).unfolded.map(\.queue)
         func sum(_ figure: (QueueInfo) -> Int?) -> Int? {
             let figures = queues.compactMap(figure)
             let isUnreported = figures.isEmpty && !rows.isEmpty
@@ -244,7 +243,8 @@ enum QueueRows {
         let arguments = Column<QueueInfo>.text("arguments", 0, 0, "the arguments of its declaration") { queue in
             queue.arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
         }
-        return TableExport(name: "queues", columns: columns + [arguments], items: rows.compactMap(\.queue))
+        let queues = rows.compactMap(\.queueRow).unfolded.map(\.queue)
+        return TableExport(name: "queues", columns: columns + [arguments], items: queues)
     }
 }
 

@@ -23,8 +23,8 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
         rows: QueueRows.rows)
 
     package var move: MoveUnderWay?
-    /// Whether retry and dead-letter queues are shown in the row of their work queue.
-    var isFolded = false
+    /// Whether the user wants retry and dead-letter queues in the row of their work queue; nil until they have said so.
+    var prefersFolded: Bool?
     /// Where the open queue's messages come from and go to (``QueuePath``), and when that was requested. `lines` is nil
     /// until the response arrives.
     var path: (queue: QueueID, askedAt: Duration, lines: Result<[ObjectDetail.Line], EndpointError>?)?
@@ -44,9 +44,16 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
         return "no traffic in the \(Figures.wholeAge(shortest)) that Warren can see"
     }
 
+    /// Whether retry and dead-letter queues are shown in the row of their work queue. A list of several pages opens
+    /// unfolded, because its sums would lack the queues on other pages.
+    static func isFolded(_ state: any PanelContext) -> Bool {
+        state[Self.self].prefersFolded ?? (state.monitor.queues.value?.isWhole != false)
+    }
+
     package static func targetNote(_ state: any PanelContext) -> String? {
-        guard state.list.opened == nil, state.list.marks.isEmpty else { return nil }
-        return state.list.selectedRow?.queueRow?.foldNote(unfoldingKey: state.keyName(of: .fold))
+        guard state.list.opened == nil else { return nil }
+        let rows = state.list.marks.isEmpty ? [state.list.selectedRow].compactMap { $0 } : state.markedRows
+        return rows.compactMap(\.queueRow).foldNote(unfoldingKey: state.keyName(of: .fold))
     }
 
     package static func freshness(_ state: any PanelContext) -> Freshness {

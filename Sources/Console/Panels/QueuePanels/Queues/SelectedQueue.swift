@@ -46,8 +46,9 @@ extension PanelContext {
         let row = queues.selection?.id == id ? queues.selectedRow : queues.rows.first { $0.ref.id == id }
         guard let detail = monitor.queue.value, detail.id == id else {
             if let row { return row.queue }
-            // The overview also shows queues that the list has filtered out, or has on another page.
-            guard panel == .overview else { return nil }
+            // The overview also shows queues that the list has filtered out, or has on another page. A queue that is
+            // opened by name may be folded into another row.
+            guard panel == .overview || queues.opened?.id == id else { return nil }
             return queues.loaded.first { $0.ref.id == id }?.queue ?? monitor.counted?.offPage.first { $0.id == id }
         }
         if monitor.hasOnlyCounts(of: id) { return detail }

@@ -34,6 +34,8 @@ struct MessagesDisappear: ProblemRule {
         loss.pastSummary ?? "\(loss.perSecond.messagesPerSecond) disappear without an ack; the cause is unknown"
     }
 
+    var figure: String { loss.pastFigure ?? "\(loss.perSecond.briefRate) without an ack" }
+
     var evidence: [String] {
         guard !suspects.isEmpty else {
             return loss.evidence + ["They may have an expiration of their own, or be purged again and again."]

@@ -78,6 +78,10 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
         return "publishes reach no exchange and are refused, \(perSecond.perSecond) (\(period.asAverage))"
     }
 
+    var figure: String {
+        pause == nil ? "\(perSecond.briefRate) reach no exchange" : "\(lostCount.brief) refused earlier"
+    }
+
     var evidence: [String] {
         [
             "The nodes receive more messages than their exchanges do, and close a channel for each of them.",

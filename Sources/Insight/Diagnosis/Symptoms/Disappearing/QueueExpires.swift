@@ -83,6 +83,8 @@ struct QueueExpires: ProblemRule {
             + "and the delay is \(delay.asAge)"
     }
 
+    var figure: String { "with \(messages.brief("message"))" }
+
     var evidence: [String] { ["It has no consumer. Neither a publish nor a waiting message counts as use."] }
     var outlook: String? {
         "Unless a client consumes or declares it in time, its messages are deleted, and not dead-lettered."

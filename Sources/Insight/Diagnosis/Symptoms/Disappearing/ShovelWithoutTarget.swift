@@ -48,6 +48,8 @@ struct ShovelWithoutTarget: ProblemRule {
         return "the shovel \(effect): \(destination.title) \(cause)"
     }
 
+    var figure: String { destination.isQueue ? "its queue does not exist" : "all match no binding" }
+
     var evidence: [String] {
         ["It is running, and publishes to \(destination.title) in vhost \(destination.id.vhost)."]
     }

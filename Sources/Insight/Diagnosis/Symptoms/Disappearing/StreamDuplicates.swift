@@ -68,6 +68,8 @@ struct StreamDuplicates: ProblemRule {
     var summary: String {
         "messages from \(client?.name ?? name) are confirmed but dropped as duplicates, \(perSecond.perSecond)"
     }
+
+    var figure: String { "\(perSecond.briefRate) as duplicates" }
     var evidence: [String] { ["The publisher \"\(name)\" keeps getting confirms, but the stream does not grow."] }
     var outlook: String? {
         "Its messages are dropped until its publishing IDs pass the highest one that the stream has stored."

@@ -54,6 +54,8 @@ struct UnplacedDrops: Cause, LossOutsideBalances {
         return "an unknown queue lost \(lostCount.counting("message")), the last \(pause.asAge) ago: \(how)"
     }
 
+    var figure: String { pause == nil ? "\(perSecond.briefRate) in unknown queues" : "\(lostCount.brief) lost earlier" }
+
     var evidence: [String] {
         [
             "The nodes have counted \(lostCount.counting("message")) that a queue without a dead-letter exchange dropped.",

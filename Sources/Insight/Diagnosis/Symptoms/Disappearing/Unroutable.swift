@@ -329,6 +329,11 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         return "\(verb) \(perSecond.perSecond)\(from) as unroutable: \(reason) (\(period.asAverage))\(caveat)"
     }
 
+    var figure: String {
+        guard pause == nil else { return "\(lostCount.brief) unroutable earlier" }
+        return "\(perSecond.briefRate) \(isReturned ? "are returned" : "match no binding")"
+    }
+
     var evidence: [String] {
         [
             isReturned

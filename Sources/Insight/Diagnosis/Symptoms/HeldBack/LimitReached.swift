@@ -56,6 +56,8 @@ struct LimitReached: ProblemRule {
     }
 
     var summary: String { "has reached its limit of \(limit.counting(noun)), so new ones are refused" }
+
+    var figure: String { "at most \(limit.brief(noun))" }
     var evidence: [String] { ["\(name) is \(limit.grouped), and that many are open."] }
     var remedies: [Remedy] { [Remedy("Raise \(name), or remove the \(noun)s that are not needed.")] }
 }

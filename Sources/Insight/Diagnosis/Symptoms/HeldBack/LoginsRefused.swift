@@ -29,6 +29,8 @@ struct LoginsRefused: ProblemRule {
 
     var size: Double { perSecond }
     var summary: String { "logins over \(protocols.listed) are being refused, \(perSecond.perSecond) on average" }
+
+    var figure: String { "\(perSecond.briefRate) refused" }
     var evidence: [String] { ["The broker counts them by protocol, and does not say whose they are."] }
     var outlook: String? { "These clients neither publish nor consume until they can log in." }
     var remedies: [Remedy] {

@@ -33,6 +33,8 @@ struct PublisherHeldBack: ProblemRule {
     var summary: String {
         "has been slowed down by flow control for \(seconds.asAge), to \(perSecond.perSecond) on average"
     }
+
+    var figure: String { "slowed to \(perSecond.briefRate)" }
     var evidence: [String] {
         ["Its channel stays in the state \"flow\": it publishes faster than its queues can take messages."]
     }

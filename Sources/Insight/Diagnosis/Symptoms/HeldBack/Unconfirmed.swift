@@ -38,6 +38,8 @@ struct Unconfirmed: ProblemRule {
 
     var clients: [Client] { [client] }
     var summary: String { "waits for \(waiting.counting("confirm")), and none has arrived for \(seconds.asAge)" }
+
+    var figure: String { "\(waiting.brief) unconfirmed" }
     var evidence: [String] { ["A queue that it publishes to is not responding."] }
     var remedies: [Remedy] { [Remedy("Check the nodes of the queues that it publishes to, and their disks.")] }
 }

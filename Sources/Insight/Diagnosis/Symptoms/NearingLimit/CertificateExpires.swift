@@ -31,6 +31,8 @@ struct CertificateExpires: ProblemRule {
         return "a certificate\(file)\(port) \(expiry(of: first))"
     }
 
+    var figure: String { certificates.first.map(expiry) ?? "expires soon" }
+
     var evidence: [String] { certificates.map { "A certificate in \($0.file) \(expiry(of: $0))." }.distinctNames }
 
     private func expiry(of certificate: ExpiringCertificate) -> String {

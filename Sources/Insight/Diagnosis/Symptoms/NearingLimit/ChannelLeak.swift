@@ -75,6 +75,8 @@ struct ChannelLeak: ProblemRule {
         "opens channels and never closes them: \(channels.grouped) open"
             + (perSecond > 0 ? ", +\(perSecond.perSecond)" : "")
     }
+
+    var figure: String { "\(channels.brief) open" + perSecond.asRise }
     var evidence: [String] { ["Its channel count keeps rising, and most channels have no consumer."] }
 
     var outlook: String? {

@@ -94,6 +94,8 @@ struct ConnectionLeak: ProblemRule {
         "opens connections and never closes them: \(connections.grouped) idle"
             + (perSecond > 0 ? ", +\(perSecond.perSecond)" : "")
     }
+
+    var figure: String { "\(connections.brief) idle" + perSecond.asRise }
     var evidence: [String] {
         [
             "They belong to the user \(user ?? "–") on \(host ?? "an unknown host"), were opened one after the other, and neither consume nor publish."

@@ -89,6 +89,12 @@ struct ConsumerTimeout: ProblemRule {
             : "\(name) has held a message for \(heldSeconds.asAge), and is about to exceed \(timeout)"
     }
 
+    var figure: String {
+        let isClose = isHeld && !hasTimedOut
+        return isClose
+            ? "\(heldSeconds.asAge) of \(timeoutSeconds.asAge) allowed" : "timed out after \(timeoutSeconds.asAge)"
+    }
+
     var evidence: [String] {
         ["Nothing was acknowledged for \(heldSeconds.asAge)."]
             + (hasTimedOut ? ["A message was delivered again after the timeout."] : [])

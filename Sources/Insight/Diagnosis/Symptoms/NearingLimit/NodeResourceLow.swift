@@ -40,6 +40,8 @@ struct MemoryLow: ProblemRule {
         "memory is at \(Figures.percent(gauge.share))% of its limit\(approach.forecast): \(use.clause)"
     }
 
+    var figure: String { "\(Figures.percent(gauge.share))% of the limit" }
+
     var evidence: [String] {
         let growth = approach.perSecond.map { " It grows by \(Figures.wholeBytes($0))/s on average." } ?? ""
         return ["It uses \(Figures.bytes(gauge.level)) of \(Figures.bytes(gauge.limit)).\(growth)"] + use.evidence
@@ -110,6 +112,8 @@ struct DiskLow: ProblemRule {
         return "free disk space is \(position) its limit\(approach.forecast): \(use.clause)"
     }
 
+    var figure: String { approach.room > 0 ? "\(Figures.bytes(approach.room)) above the limit" : "below the limit" }
+
     var evidence: [String] {
         let loss = approach.perSecond.map { " It falls by \(Figures.wholeBytes($0))/s on average." } ?? ""
         return ["\(Figures.bytes(gauge.level)) is free, and the limit is \(Figures.bytes(gauge.limit)).\(loss)"]
@@ -163,6 +167,8 @@ struct DescriptorsLow: ProblemRule {
         return
             "uses \(gauge.level.grouped) of its limit of \(gauge.limit.counting("file descriptor"))\(approach.forecast)\(reason)"
     }
+
+    var figure: String { "\(gauge.level.brief) of \(gauge.limit.brief) in use" }
 
     var evidence: [String] { ["Each connection and each open file of a queue takes one descriptor."] }
     var outlook: String? {

@@ -128,6 +128,16 @@ struct QueueFull: ProblemRule {
         return full + "\(fate.verb) its \(head.adjective) messages at \(rate)"
     }
 
+    var figure: String {
+        if keepsLatest { return "keeps only its latest" }
+        if let pastFigure = loss?.pastFigure { return pastFigure }
+        guard let rate = perSecond?.briefRate else {
+            return refuses ? "refuses new messages" : "\(fate.verb) its overflow"
+        }
+        if refuses { return "\(rate) refused when full" }
+        return fate.isLost ? "\(rate) dropped when full" : "\(rate) dead-lettered"
+    }
+
     var evidence: [String] {
         guard !keepsLatest else { return ["Its length limit is 1, so each new message replaces the one before."] }
         let excess = perSecond.map { "Arrivals exceed deliveries by \($0.perSecond), yet the queue does not grow." }

@@ -116,6 +116,8 @@ struct QueueLeak: ProblemRule {
             + (perSecond > 0 ? ", +\(perSecond.perSecond)" : "")
     }
 
+    var figure: String { queues.brief("queue") + perSecond.asRise }
+
     var evidence: [String] {
         let howMany = withConsumers == 0 ? "none" : withConsumers.grouped
         let verb = withConsumers > 1 ? "have" : "has"

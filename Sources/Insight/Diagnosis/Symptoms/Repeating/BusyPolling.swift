@@ -32,6 +32,8 @@ struct BusyPolling: ProblemRule {
     var summary: String {
         "wastes the node's processor: it polls an empty queue without a pause, \(perSecond.perSecond) on average"
     }
+
+    var figure: String { "\(perSecond.briefRate) find no message" }
     var evidence: [String] {
         ["Each basic.get is work for its connection, its channel and the queue, even if it finds nothing."]
     }

@@ -76,6 +76,8 @@ struct ClientIDClash: ProblemRule {
         return "\(clientIDs.listed) \(verb) reconnecting: two MQTT clients may share a client ID"
     }
 
+    var figure: String { clientIDs.count.brief("MQTT client ID") }
+
     var evidence: [String] {
         ["New connections with the same client ID keep arriving, only seconds apart."]
     }

@@ -180,6 +180,8 @@ struct ConnectionChurn: ProblemRule {
         }
     }
 
+    var figure: String { brokerPerSecond.map { "up to \($0.briefRate) opened" } ?? "each lasts only seconds" }
+
     var evidence: [String] {
         ["Its connections last only seconds, so the list of connections misses most of them."]
             + (brokerPerSecond.map { ["Across all clients, new connections arrive at \($0.perSecond)."] } ?? [])

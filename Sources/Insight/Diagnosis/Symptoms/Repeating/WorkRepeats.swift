@@ -30,6 +30,8 @@ struct WorkRepeats: ProblemRule {
 
     var size: Double { (redeliveries?.perSecond ?? 0) + (retries?.failuresPerSecond ?? 0) }
     var summary: String { "the same messages are processed again and again, \(size.perSecond) on average" }
+
+    var figure: String { "\(size.briefRate) repeated" }
     var evidence: [String] { ["Failed messages keep coming back to its consumers."] }
     var remedies: [Remedy] { [Remedy("Check the logs of its consumers for the error.")] }
 }

@@ -39,6 +39,8 @@ struct LostBinding: ProblemRule {
         "it has lost its binding to \(binding.source), and has received nothing for \(seconds.asAge)"
     }
 
+    var figure: String { "nothing received for \(seconds.asAge)" }
+
     var evidence: [String] {
         [
             "It has consumers, but no binding any more.",

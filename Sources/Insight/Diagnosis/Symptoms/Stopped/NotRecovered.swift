@@ -91,6 +91,10 @@ struct NotRecovered: ProblemRule {
         return "its \(consumerNoun)s\(lacksTraffic ? " and its traffic" : "") have not returned since \(eventText)"
     }
 
+    var figure: String {
+        (lacksConsumers ? "no \(consumerNoun)" : "no publish") + (age.map { " for \($0.asAge)" } ?? "")
+    }
+
     var evidence: [String] {
         let before = [lacksConsumers ? "\(consumerNoun)s" : nil, lacksTraffic ? "steady traffic" : nil]
         var sentences = ["It had \(before.compactMap { $0 }.listed) before \(eventText). That is the likely cause."]

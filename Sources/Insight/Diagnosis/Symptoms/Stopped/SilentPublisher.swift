@@ -48,6 +48,8 @@ struct SilentPublisher: ProblemRule {
         return "\(who) has gone silent: nothing for \(silentSeconds.asAge), after a steady \(usualPerSecond.perSecond)"
     }
 
+    var figure: String { "was \(usualPerSecond.briefRate), none for \(silentSeconds.asAge)" }
+
     var evidence: [String] {
         ["Before that, messages arrived continuously."]
             + (clients.isEmpty

@@ -146,6 +146,18 @@ struct DeadLettersArriving: ProblemRule {
         return text
     }
 
+    var figure: String {
+        let amount = recentGrowth > 0 ? "\(recentGrowth.asGrowth)/min" : count.brief("message")
+        guard origins.count == 1, let share = origins[0].share, share != 0 else { return amount }
+        let verb =
+            switch origins[0].reason {
+            case .rejected, nil: "fail"
+            case .expired: "expire"
+            case .overflowed: "overflow"
+            }
+        return "\(Figures.percent(share))% \(verb)" + (recentGrowth > 0 ? ", \(amount)" : "")
+    }
+
     var evidence: [String] {
         [
             perSecond == 0

@@ -20,6 +20,8 @@ struct OldDeadLetters: ProblemRule {
     }
 
     var summary: String { "holds \(count.counting("dead letter"))" }
+
+    var figure: String { count.brief("message") }
     var size: Double { Double(count) }
     var evidence: [String] { ["The queue has no consumer, and is not filling steadily."] }
 

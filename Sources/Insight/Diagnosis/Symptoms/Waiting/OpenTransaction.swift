@@ -78,6 +78,8 @@ struct OpenTransaction: ProblemRule {
         return "does not commit its transaction, which holds \(parts.listed)"
     }
 
+    var figure: String { "\((publishes + acks).brief) uncommitted" }
+
     var evidence: [String] {
         ["One of its channels uses transactions, and has neither committed nor rolled back for minutes."]
     }

@@ -74,6 +74,11 @@ struct StreamLag: ProblemRule {
             : "\(reader) is \(lag.counting("message")) behind, and the lag grows by \(growthPerSecond.perSecond)"
     }
 
+    var figure: String {
+        isOvertaken
+            ? "will skip \((lag - (retained ?? 0)).brief("message"))" : "\(lag.brief) behind" + growthPerSecond.asRise
+    }
+
     var size: Double { Double(lag) }
     var clients: [Client] { client.map { [$0] } ?? [] }
     var evidence: [String] {

@@ -116,8 +116,10 @@ struct WaitLimitExceeded: ProblemRule {
     }
 
     var summary: String {
-        "a message has waited \(age.text), over the limit of \(limit.asAge)" + (consumers == 0 ? "; no consumer" : "")
+        "a message has waited \(age.words), over the limit of \(limit.asAge)" + (consumers == 0 ? "; no consumer" : "")
     }
+
+    var figure: String { "waited \(age.time), limit \(limit.asAge)" }
 
     var evidence: [String] {
         [

@@ -154,6 +154,8 @@ struct WorkWaits: ProblemRule {
 
     var summary: String { "\(observations.first ?? "work waits"): \(ready.grouped) ready" }
 
+    var figure: String { ready > 0 ? ready.asBacklog() : "\(total.brief) unfinished" }
+
     var evidence: [String] {
         ["It has \(total.counting("message")) and \(consumers.counting("consumer"))."]
             + observations.map { $0.capitalizedFirst + "." }

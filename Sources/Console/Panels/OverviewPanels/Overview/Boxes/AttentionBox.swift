@@ -7,90 +7,69 @@ import WarrenPanelKit
 import WarrenReports
 import WarrenTerminal
 
-/// The overview's list of problems. Each root cause gets a line with its description, its age and the key that fixes
-/// it. Its effects are listed below it if there is room.
+/// The overview's list of problems. Each root cause gets a line with its headline, its object, one figure, its age and
+/// the key that fixes it. Its worst effect is listed below it if there is room.
 struct AttentionBox: BoxView {
-    /// Identifies the line after the problems, which sums up notes, muted problems and what was not checked.
-    static let remarksLine = ObjectRef(.diagnosis, ObjectID(vhost: "", name: ""))
-    /// Identifies the last line, which counts the audit's critical findings.
-    static let audit = ObjectRef(.audit, ObjectID(vhost: "", name: ""))
+    /// One line of the box: a root cause, or its worst effect.
+    private struct Entry {
+        let row: Int
+        let sign, headline, name, figure: String
+        let role: ThemeRole
+        let isOld: Bool
+        var age = ""
+        var hint: KeyHint?
+    }
+
+    /// Identifies the line that says that there are no problems.
+    private static let allClearLine = ObjectRef(.diagnosis, ObjectID(vhost: "", name: ""))
     /// An audit that is older than this is shown with its age.
     private static let oldAudit = Duration.seconds(90)
-    /// The minimum width for a problem's summary beside its name. With less room, each problem gets two lines.
-    private static let minSummaryWidth = 54
-    /// The minimum width at which a summary on a line of its own is indented.
-    private static let widthForIndent = 100
+    /// In a narrower box, the name goes on a second line.
+    private static let minWidthForOneLine = 54
+    /// A name that is longer than this is shortened to make room for the figure.
+    private static let maxNameWidth = 40
+    private static let maxNodeNameWidth = 16
+    private static let gap = 2
+    /// The room for an age such as ">10m" and for a hint such as "M send back", with the space before each.
+    private static let ageWidth = 5
+    private static let usualHintWidth = 13
 
     private let state: any PanelContext
     /// The root causes, each with its effects.
     private let lines: [Verdict.Line]
     /// The lines above the problems that explain why the figures are old.
     private let endpointErrorLines: [String]
-    /// The number of lines for each problem, 1 or 2, not counting the line of its effects.
-    private let problemHeight: Int
+    /// The number of lines for each problem and each effect, 1 or 2.
+    private let entryHeight: Int
 
-    /// Collects the problems, and decides whether each gets one line or two.
     init(_ state: any PanelContext) {
         let width = state.panelSize.columns - 4
         self.state = state
         lines = state.problems.causes
         endpointErrorLines = state.problem.map { TextWidth.wrap($0, width - 2, limit: 3) } ?? []
-        // A name is never cut to make room for the summary. Beside a long name, the summary moves to a second line.
-        let nameWidth = lines.prefix(4).widest(\.problem.title)
-        let hasSpareRows = 2 * lines.count < state.panelSize.rows / 4
-        let lacksRoom = width - nameWidth < Self.minSummaryWidth
-        let prefersTwoLines = hasSpareRows && nameWidth > width / 4
-        problemHeight = lacksRoom || prefersTwoLines ? 2 : 1
+        entryHeight = width < Self.minWidthForOneLine ? 2 : 1
     }
 
-    /// The selectable rows: the root causes, and then the dimmed lines below them.
+    /// The selectable rows: the root causes, or else the line that says that there are none.
     static func targets(_ state: any PanelContext) -> [ObjectRef] {
-        state.problems.causeRefs + dimmedLines(state)
+        guard state.problems.causes.isEmpty else { return state.problems.causeRefs }
+        // Do not say that there are no problems if the data is out of date.
+        return state.problem == nil ? [allClearLine] : []
     }
 
-    /// Those of ``remarksLine`` and ``audit`` that are shown. They follow the problems.
-    private static func dimmedLines(_ state: any PanelContext) -> [ObjectRef] {
-        var refs: [ObjectRef] = []
-        if hasRemarksLine(state) { refs.append(remarksLine) }
-        if auditText(state) != nil { refs.append(audit) }
-        return refs
+    /// The rows of each of the ``targets``, if the effects are shown.
+    private var slotHeights: [Int] {
+        lines.isEmpty ? targets.map { _ in 1 } : lines.map { $0.effects.isEmpty ? entryHeight : 2 * entryHeight }
     }
 
-    /// The text of the ``audit`` line; nil unless the audit has found a critical risk.
-    private static func auditText(_ state: any PanelContext) -> String? {
-        guard let (count, sampledAt) = state.monitor.criticalRisks, count > 0 else { return nil }
-        let age = state.viewedAt - sampledAt
-        let time = age > oldAudit ? " \(Figures.wholeAge(age)) ago" : ""
-        return "audit\(time): \(count.counting("critical risk")) of losing messages"
-    }
-
-    /// Whether to show the line with the ``remarks``. If there are no problems, the same line says so.
-    private static func hasRemarksLine(_ state: any PanelContext) -> Bool {
-        let problems = state.problems
-        if problems.causes.isEmpty {
-            // Do not say that there are no problems if the data is out of date.
-            let isDataCurrent = state.problem == nil
-            return isDataCurrent
-        }
-        let verdict = problems.verdict
-        // `.notRead` only means that the first answers are still to come, which gets no remark.
-        return !verdict.muted.isEmpty || !verdict.notes.isEmpty || verdict.notChecked.contains { $0 != .notRead }
-    }
-
-    var wantedRows: Int {
-        let problemRows = lines.count * problemHeight
-        let effectRows = lines.count { !$0.effects.isEmpty }
-        return endpointErrorLines.count + problemRows + effectRows + Self.dimmedLines(state).count
-    }
+    var wantedRows: Int { slotHeights.reduce(endpointErrorLines.count, +) }
     var targets: [ObjectRef] { Self.targets(state) }
 
     /// Lays out the rows. If they do not all fit, the list scrolls and effects get no row of their own.
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
         guard wantedRows <= size.rows else {
-            return rows(size, from: endpointErrorLines.count, height: problemHeight, selected: selected)
+            return rows(size, from: endpointErrorLines.count, height: entryHeight, selected: selected)
         }
-        // A problem with effects gets one more row for them. The two dimmed lines get one row each.
-        let slotHeights = lines.map { $0.effects.isEmpty ? problemHeight : problemHeight + 1 } + [1, 1]
         var row = endpointErrorLines.count
         return zip(targets, slotHeights).map { ref, rows in
             defer { row += rows }
@@ -98,103 +77,122 @@ struct AttentionBox: BoxView {
         }
     }
 
-    /// The border's note counts the problems that do not fit. It also shows the remarks and the audit's result if their
-    /// lines are out of view.
+    /// Whether each line has room for its figure and its key. This does not depend on the figures, which keep changing.
+    private func showsFigures(in width: Int) -> Bool {
+        let nameWidth = min(lines.widest(\.problem.title), Self.maxNameWidth)
+        let textWidth = lines.widest(\.problem.headline) + nameWidth + Problem.maxFigureWidth + 3 * Self.gap
+        return textWidth + Self.ageWidth + Self.usualHintWidth <= width
+    }
+
+    // MARK: The border
+
+    /// The border's note counts the problems that do not fit. It has the figure and the key of the selected problem if
+    /// its line has no room for them. The remarks and the audit's result get the room that is left.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
-        let visibleRefs = slots.map(\.ref)
-        let hiddenCount = lines.count - visibleRefs.count { $0 != Self.remarksLine && $0 != Self.audit }
-        var notes = hiddenCount > 0 ? ["\(hiddenCount.grouped) more"] : []
-        if !visibleRefs.contains(Self.remarksLine) { notes += remarks }
-        if !visibleRefs.contains(Self.audit), let auditText = Self.auditText(state) { notes.append(auditText) }
+        let hiddenCount = lines.count - slots.count
+        let selected = showsFigures(in: size.columns) ? [] : selectionNotes(slots)
+        let essentials = selected + (hiddenCount > 0 ? ["\(hiddenCount.grouped) more"] : [])
+        // Without problems, the remarks are inside the box.
+        let long = (lines.isEmpty ? [] : remarks) + auditRemark(isBrief: false)
+        let brief = (lines.isEmpty ? [] : briefRemarks) + auditRemark(isBrief: true)
+        let choices = [long] + (0...brief.count).map { Array(brief.dropLast($0)) }
+        let notes = choices.map { (essentials + $0).joined(separator: " · ") }
+        let note = notes.first { TextWidth.of($0) <= size.columns - Self.gap } ?? notes.last
         return TitledBox(
             "Needs attention", count: lines.isEmpty ? nil : lines.count.grouped,
-            key: lines.isEmpty ? nil : "\(state.keyName(of: .open)) why?", note: notes.joined(separator: " · "))
+            key: lines.isEmpty ? nil : "\(state.keyName(of: .open)) why?", note: note,
+            noteRole: selected.isEmpty ? .dim : .text)
     }
+
+    /// The figure and the key of the selected problem; empty if another box has the focus.
+    private func selectionNotes(_ slots: [Slot]) -> [String] {
+        let selection = OverviewPanel.selection(state)
+        guard !state.isSnapshot, let slot = slots.first(where: { $0.ref == selection }),
+            let entry = entries(in: slot).first
+        else { return [] }
+        return [entry.figure] + (entry.hint.map { ["\($0.key) \($0.label)"] } ?? [])
+    }
+
+    /// Counts the audit's critical risks; empty if it has found none.
+    private func auditRemark(isBrief: Bool) -> [String] {
+        guard let (count, sampledAt) = state.monitor.criticalRisks, count > 0 else { return [] }
+        let age = state.viewedAt - sampledAt
+        let time = age > Self.oldAudit ? " \(Figures.wholeAge(age)) ago" : ""
+        let risks = isBrief ? count.counting("risk") : "\(count.counting("critical risk")) of losing messages"
+        return ["\(risks) in \(state.keyName(opening: .audit))\(time)"]
+    }
+
+    // MARK: The lines
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         for (row, line) in endpointErrorLines.enumerated() {
             canvas.put((row == 0 ? "✖ " : "  ") + line, .critical, column: 0, row: row)
         }
-        if let slot = slots.first(where: { $0.ref == Self.remarksLine }) {
+        if let slot = slots.first(where: { $0.ref == Self.allClearLine }) {
             canvas.put(noProblemsText + remarks.map { ("· " + $0, .dim) }, row: slot.area.row)
         }
-        if let slot = slots.first(where: { $0.ref == Self.audit }), let auditText = Self.auditText(state) {
-            canvas.put([("· " + auditText, .dim), (state.keyName(opening: .audit), .key)], row: slot.area.row)
-        }
-        drawProblems(slots, &canvas)
+        draw(slots.flatMap(entries), &canvas)
     }
 
-    /// Draws each problem in aligned columns: severity sign, name, summary, age and key hint.
-    private func drawProblems(_ slots: [Slot], _ canvas: inout Canvas) {
+    /// The line of a root cause, and that of its worst effect if the slot has room for it.
+    private func entries(in slot: Slot) -> [Entry] {
+        guard let line = state.problem(at: slot.ref) else { return [] }
+        let worstEffect = line.effects.first { $0.severity == line.severity } ?? line.effects.first
+        let hasRowForEffect = slot.area.rows > entryHeight
+        // Without a line of its own, an effect that is worse than its cause speaks for their common object.
+        let worstOfSubject = line.problemsOfSubject.first { $0.severity == line.severity } ?? line.problem
+        var cause = entry(
+            hasRowForEffect ? line.problem : worstOfSubject, sign: line.severity.sign, line.severity, row: slot.area.row
+        )
+        cause.age = line.problem.age(at: state.viewedAt) ?? ""
+        cause.hint = state.isSnapshot ? nil : hint(line)
+        guard hasRowForEffect, let worstEffect else { return [cause] }
+        let effect = entry(
+            worstEffect, sign: "└", worstEffect.severity, row: slot.area.row + entryHeight,
+            others: line.effects.count - 1)
+        return [cause, effect]
+    }
+
+    private func entry(_ problem: Problem, sign: String, _ severity: Problem.Severity, row: Int, others: Int = 0)
+        -> Entry
+    {
+        let isNode = problem.subject.type == .node
+        let name = isNode ? state.nodeNames.fit(problem.title, Self.maxNodeNameWidth) : state.name(of: problem)
+        let isOld = state.showsOldFigures || problem.freshness != .current
+        return Entry(
+            row: row, sign: sign, headline: problem.headline,
+            name: others > 0 ? "\(name) and \(others.grouped) more" : name, figure: problem.figure,
+            role: isOld ? .stale : severity.role, isOld: isOld)
+    }
+
+    /// Draws the entries in aligned columns: sign, headline, name, figure, age and key hint.
+    private func draw(_ entries: [Entry], _ canvas: inout Canvas) {
         let width = canvas.size.columns
-        let visibleLines = slots.compactMap { state.problem(at: $0.ref) }
-        let maxNodeNameWidth = 16
-        let names = visibleLines.map { line in
-            let isNode = line.problem.subject.type == .node
-            return isNode ? state.nodeNames.fit(line.problem.title, maxNodeNameWidth) : state.name(of: line.problem)
-        }
-        let ages = visibleLines.map { $0.problem.age(at: state.viewedAt) ?? "" }
-        let hints = visibleLines.map { state.isSnapshot ? nil : hint($0) }
+        let showsFigures = showsFigures(in: width)
+        let hints = showsFigures ? entries.compactMap(\.hint) : []
+        let hintColumn = width - hints.widest { hint in "  \(hint.key) \(hint.label)" }
+        let textEnd = hintColumn - Self.ageWidth
+        let isNameBelow = entryHeight > 1
+        let nameColumn = isNameBelow ? Self.gap : entries.widest(\.headline) + 2 * Self.gap
+        let figureWidth = showsFigures ? min(entries.widest(\.figure), Problem.maxFigureWidth) + Self.gap : 0
+        let nameRoom = (isNameBelow ? width : textEnd - figureWidth) - nameColumn
+        let nameWidth = max(0, min(entries.widest(\.name), nameRoom))
+        let neighbours = state[OverviewPanel.self].dashboard.queueNames
+        let names = TextWidth.cutDistinct(entries.map(\.name), nameWidth, among: neighbours)
 
-        // The hints and the ages take the right end. The names and the summaries share the rest.
-        let hintColumn = width - hints.compactMap { $0 }.widest { hint in "  \(hint.key) \(hint.label)" }
-        let minAgeWidth = 3
-        let ageColumn = hintColumn - max(minAgeWidth, ages.widest { $0 })
-        let endBeforeAges = ageColumn - 1
-        let nameColumn = 2
-        let columnGap = 2
-        let isSummaryOnOwnLine = problemHeight == 2
-        let nameWidth = min(names.widest { $0 }, isSummaryOnOwnLine ? endBeforeAges - nameColumn : ageColumn / 2)
-        let fittedNames = TextWidth.cutDistinct(names, nameWidth, among: state[OverviewPanel.self].dashboard.queueNames)
-        let indent = width < Self.widthForIndent ? 0 : 4
-        let summaryStart = isSummaryOnOwnLine ? indent : nameColumn + nameWidth + columnGap
-        let summaryEnd = isSummaryOnOwnLine ? width : endBeforeAges
-
-        for (index, line) in visibleLines.enumerated() {
-            let isOld = state.showsOldFigures || line.problem.freshness != .current
-            let area = slots[index].area
-            let role = isOld ? .stale : line.severity.role
-            canvas.put(line.severity.sign, role, column: 0, row: area.row)
-            canvas.put(fittedNames[index], role, column: nameColumn, row: area.row, cell: nameWidth, alignsRight: false)
-            drawSummary(of: line, isOld: isOld, in: area, from: summaryStart, to: summaryEnd, &canvas)
-            canvas.put(ages[index], .dim, endingAt: hintColumn, row: area.row)
-            if let hint = hints[index] {
-                let phrases: [Phrase] = [(hint.key, .key), (hint.label, .dim)]
-                canvas.put(phrases, column: hintColumn + columnGap, row: area.row, gap: 1)
+        for (entry, name) in zip(entries, names) {
+            let textRole: ThemeRole = entry.isOld ? .stale : .text
+            canvas.put([(entry.sign + " " + entry.headline, entry.role)], row: entry.row)
+            canvas.put(name, textRole, column: nameColumn, row: entry.row + entryHeight - 1)
+            canvas.put(entry.age, .dim, endingAt: hintColumn, row: entry.row)
+            guard showsFigures else { continue }
+            let figureColumn = nameColumn + nameWidth + Self.gap
+            canvas.put([(entry.figure, textRole)], column: figureColumn, row: entry.row, end: textEnd)
+            if let hint = entry.hint {
+                canvas.put(
+                    [(hint.key, .key), (hint.label, .dim)], column: hintColumn + Self.gap, row: entry.row, gap: 1)
             }
         }
-    }
-
-    /// Draws a problem's summary between two columns. Its effects go below it if `area` has a row for them, and
-    /// otherwise on the same line.
-    private func drawSummary(
-        of line: Verdict.Line, isOld: Bool, in area: Rect, from start: Int, to end: Int, _ canvas: inout Canvas
-    ) {
-        let summary = state.nodeNames.fit(line.problem.summary, end - start)
-        let effects = Self.effects(of: line)
-        let role: ThemeRole = isOld ? .stale : .text
-        let summaryRow = area.row + problemHeight - 1
-        let hasRowForEffects = area.rows > problemHeight
-        if hasRowForEffects {
-            canvas.put([(summary, role)], column: start, row: summaryRow, end: end)
-            canvas.put([("└ " + effects.joined(separator: "; "), .dim)], column: start, row: summaryRow + 1)
-            return
-        }
-        // The end of the line may be cut off, so an effect that is more severe than its cause goes first.
-        let isEffectWorse = line.severity > line.problem.severity
-        let parts = isEffectWorse ? effects.prefix(1) + [summary] + effects.dropFirst() : [summary] + effects
-        canvas.put([(parts.joined(separator: "; "), role)], column: start, row: summaryRow, end: end)
-    }
-
-    /// A description of the problem's worst effect, followed by a text such as "2 more" if it has others.
-    private static func effects(of line: Verdict.Line) -> [String] {
-        guard let worst = line.effects.first(where: { $0.severity == line.severity }) ?? line.effects.first else {
-            return []
-        }
-        let isOnSameObject = worst.subject == line.problem.subject
-        let worstText = isOnSameObject ? worst.summary : "\(worst.title): \(worst.summary)"
-        let otherCount = line.effects.count - 1
-        return otherCount > 0 ? [worstText, "\(otherCount.grouped) more"] : [worstText]
     }
 
     /// The key hint for the first remedy that would be available if this problem were selected.
@@ -227,10 +225,25 @@ struct AttentionBox: BoxView {
         return isAllClear ? [("✓ Nothing.", .good)] : [("No problem seen.", .text)]
     }
 
+    /// The ``remarks`` as bare counts, the most important first.
+    private var briefRemarks: [String] {
+        let verdict = state.verdict
+        let counts = [
+            (gaps.count, "\(gaps.count.grouped) not checked"),
+            (verdict.muted.count, "\(verdict.muted.count.grouped) muted"),
+            (verdict.notes.count, verdict.notes.count.counting("note")),
+        ]
+        return counts.filter { count, _ in count > 0 }.map { _, text in text }
+    }
+
+    /// `.notRead` only means that the first answers are still to come, which gets no remark.
+    private var gaps: [Gap] {
+        (state.verdict.blindSpots + state.verdict.notChecked).uniqued().filter { $0 != .notRead }
+    }
+
     /// Short texts about what was not checked, how many problems are muted, and the informational notes.
     private var remarks: [String] {
         let verdict = state.verdict
-        let gaps = (verdict.blindSpots + verdict.notChecked).uniqued().filter { $0 != .notRead }
         var texts: [String] = []
         if !gaps.isEmpty {
             // The reason is long, so it is added only if little else shares the line.
@@ -240,7 +253,7 @@ struct AttentionBox: BoxView {
         }
         if !verdict.muted.isEmpty { texts.append("\(verdict.muted.count.grouped) muted") }
         if verdict.notes.count > 1 {
-            texts.append(verdict.notes.count.counting("note"))
+            texts.append("\(verdict.notes.count.counting("note")) in \(state.keyName(opening: .diagnosis))")
         } else if let note = verdict.notes.first {
             texts.append("\(note.problem.title): \(note.problem.summary)")
         }

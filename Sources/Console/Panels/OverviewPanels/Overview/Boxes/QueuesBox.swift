@@ -12,6 +12,9 @@ struct QueuesBox: BoxView {
     /// The number of values that the sparkline in the TREND column shows at its minimum width.
     private static let trendPoints = 16
 
+    /// From this panel width on, the rates in and out are always shown.
+    private static let minColumnsForRates = 110
+
     private let state: any PanelContext
     private let queues: [QueueRow]
 
@@ -25,9 +28,10 @@ struct QueuesBox: BoxView {
         let borderWidth = 4
         let maxNameWidth = 48
         let nameWidth = min(state[OverviewPanel.self].dashboard.longestName, maxNameWidth)
-        let numbersWidth = state.panelSize.columns < 100 ? 21 : 39
+        let numbersWidth = alwaysShowsRates ? 43 : 21
         return borderWidth + nameWidth + numbersWidth
     }
+    private var alwaysShowsRates: Bool { state.panelSize.columns >= Self.minColumnsForRates }
     var wantedRows: Int { 1 + queues.count }
     var targets: [ObjectRef] { state[OverviewPanel.self].dashboard.queueTargets }
     var isStale: Bool { state.monitor.queues.isStale }
@@ -89,9 +93,9 @@ struct QueuesBox: BoxView {
                     row.trend(endingAt: state.viewedAt), row.isProblem ? row.severity.role : .depth, in: area)
             },
             .number("AGE", priority: 1) { ($0.ageText, $0.waitsTooLong ? .warning : .text) },
-            .text("OUTLOOK", priority: 4) { ($0.outlook.text, $0.outlookRole) },
-            .number("IN/s", priority: 5) { (Figures.rate($0.inRate), .text) },
-            .number("OUT/s", priority: 6) { (Figures.rate($0.outRate), .text) },
+            .text("FORECAST", priority: 4) { ($0.outlook.text, $0.outlookRole) },
+            .number("IN/s", priority: alwaysShowsRates ? 0 : 5) { (Figures.rate($0.inRate), .text) },
+            .number("OUT/s", priority: alwaysShowsRates ? 0 : 6) { (Figures.rate($0.outRate), .text) },
             .number("UNACKED", priority: 8) {
                 (Figures.count($0.queue.messagesUnacknowledged), $0.isStalled ? .warning : .text)
             },
