@@ -99,10 +99,12 @@ struct QueuesPanelTests {
         defer { publisher.stop() }
         _ = try await publisher.line(within: patience)
         try terminal.press("1")
-        for text in [
-            "full at 5 messages: drops its oldest", "full at 5 messages: refuse", "/s expire unread",
-            "/s refused",
-        ] {
+        try await terminal.wait(for: "the refusals in the Confirms box") { screen in
+            screen.contains { $0.contains("/s refused") && !$0.contains("/s refused when full") }
+        }
+        // Only a wide screen has the figure of every problem.
+        try terminal.resize(columns: 120, lines: 40)
+        for text in ["/s dropped when full", "/s refused when full", "/s expire unread"] {
             try await terminal.wait(forText: text)
         }
     }

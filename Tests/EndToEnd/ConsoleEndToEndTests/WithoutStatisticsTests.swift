@@ -51,7 +51,7 @@ struct WithoutStatisticsTests {
                 $0.monitor.connections.value?.items.map(\.user) == ["guest"]
             }
             await headless.press(["1"])
-            try await see("ready 3 ", "memory alarm: all publishers are blocked", "statistics are off")
+            try await see("ready 3 ", "Publishers are blocked", "memory alarm", "statistics are off")
             await headless.press(["5"])
             try await see(
                 setting == "management.disable_stats"

@@ -77,7 +77,7 @@ def check_console(inside, broker):
 
 def check_demo(inside, folder):
     with terminal(folder, [*inside, "warren", "demo"], asks=True) as tmux:
-        print(wait_for_screen(tmux, "orders.eu", "nodes 3/3", "dead letters").rstrip())
+        print(wait_for_screen(tmux, "orders.eu", "nodes 3/3", "enter why?").rstrip())
     check(True, "the demo runs on three nodes, and q ends it")
 
 

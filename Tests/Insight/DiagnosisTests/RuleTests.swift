@@ -734,7 +734,6 @@ func rule(situation: Situation) throws {
     for problem in watch.diagnosis.log.open {
         #expect(!problem.cause.evidence.isEmpty && !problem.cause.remedies.isEmpty)
         #expect((1...Problem.maxFigureWidth).contains(problem.cause.figure.count), "\(problem.cause.figure)")
-        print("FIG", problem.severity, problem.headline, "|", problem.figure, "|", problem.summary)
     }
 }
 

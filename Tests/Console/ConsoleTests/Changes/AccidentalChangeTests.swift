@@ -71,7 +71,7 @@ func rowsMoveAfterwards() throws {
 func attentionIgnoresFilter() throws {
     var state = try Fixture.console(columns: 120, rows: 40, monitor: Fixture.objects())
     _ = state.press(["/", "m", "a", "i", "l", .enter, "1"])
-    #expect(state.render().text.contains("no ack for 4m from Bunny"))
+    #expect(state.render().text.contains(/A consumer seems stuck +payments/))
 }
 
 @Test("marks are identities; purging them asks once, goes one by one, shows how far it is and can be stopped")

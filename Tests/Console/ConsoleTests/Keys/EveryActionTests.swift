@@ -127,7 +127,7 @@ struct ActionCheck {
             #expect(state.status?.text == "stop: no move, tail or drill is running")
         case .fold:
             _ = press()
-            #expect(state.lines[2].contains("folded"))
+            #expect(state.status?.text == "Every queue has its own row.")
         case .testRoute:
             _ = press()
             #expect(state.dialog is RouteTester)

@@ -126,7 +126,7 @@ func sortMenu() throws {
 func lookHere() throws {
     var state = try console(.overview, columns: 120)
     _ = state.update(.resize(Size(columns: 120, rows: 40)), at: state.now)
-    #expect(state.lines.contains { $0.hasPrefix("│>✖ audit") })
+    #expect(state.lines.contains { $0.hasPrefix("│>✖ Messages are being lost  audit") })
     _ = state.press([.enter])
     #expect(state.keyScope == .detail(.diagnosis) && state.render().text.contains("EVIDENCE"))
     _ = state.press([.escape])

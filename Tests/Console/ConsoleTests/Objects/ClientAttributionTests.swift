@@ -38,11 +38,12 @@ func stuckClient() throws {
     #expect(state.lines.joined().contains("no ack for 4m from pay-worker-2"))
 }
 
-@Test("the overview names the publisher of unroutable messages")
+@Test("why? names the publisher of unroutable messages")
 func unroutablePublisher() throws {
     let monitor = Fixture.objects { $0.channels.value?.items[1].messageStats?.dropUnroutable = Measured(100, rate: 12) }
-    let state = try Fixture.console(columns: 120, rows: 40, monitor: monitor, panel: .overview)
-    #expect(state.lines.contains { $0.contains("✖ audit") && $0.contains("12/s from order-taker") })
+    var state = try Fixture.console(columns: 120, rows: 40, monitor: monitor, panel: .overview)
+    _ = state.press([.enter])
+    #expect(state.shows("✖ audit") && state.shows("12/s from order-taker"))
 }
 
 @Test("a text in a filter matches every column of text")

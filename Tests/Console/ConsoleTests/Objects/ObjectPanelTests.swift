@@ -254,8 +254,8 @@ func overview() throws {
     _ = state.update(.resize(Size(columns: 120, rows: 40)), at: state.now)
     let text = state.render().text
     #expect(text.contains("no confirms: order-taker, 360/s"))
-    #expect(text.contains(/▲ payments +no ack for 4m from Bunny 10.0.4.19:50000, which holds 10/))
-    #expect(text.contains(/✖ audit +drops 12\/s as unroutable/))
+    #expect(text.contains(/▲ A consumer seems stuck +payments +10 held, no ack in 4m/))
+    #expect(text.contains(/✖ Messages are being lost +audit +12\/s match no binding/))
 }
 
 @Test("a vhost is picked from those there are, and 0 lists all again")

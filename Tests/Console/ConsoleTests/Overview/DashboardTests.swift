@@ -69,7 +69,7 @@ struct DashboardTests {
             .attention: ["Needs attention 3", "payments", "Messages are being lost audit", "12/s match no binding"],
             .queues: ["Queues", "payments", "211", "orders.eu", "1900", "≥4m"],
             .exchanges: [
-                "Exchanges", "orders", "820/s", columns > 80 ? "orders.eu 820/s" : "3 queues", "✖ no queue",
+                "Exchanges", "orders", "820/s", "orders.eu 820/s", "✖ no queue",
             ],
             .nodes: ["Nodes 3 of 3 up", "212M", "RabbitMQ 3.10.8"],
         ]
@@ -149,10 +149,10 @@ struct DashboardTests {
         #expect((state.dialog as? ConfirmDialog)?.consoleOrder.target.name == Fixture.channels[2].connectionName)
         let barred = try Fixture.console(monitor: Fixture.objects(), isReadOnly: true, panel: .overview)
         #expect(barred.box(.attention)[1].hasSuffix(">4m"))
-        #expect(barred.box(.attention).last == "12/s match no binding")
+        #expect(barred.box(.attention).last?.hasPrefix("12/s match no binding 2 not checked") == true)
         var narrow = try dashboard()
         _ = narrow.press(["j"])
-        #expect(narrow.box(.attention).last?.hasSuffix("10 held, no ack in 4m x close") == true)
+        #expect(narrow.box(.attention).last?.hasPrefix("10 held, no ack in 4m x close") == true)
     }
 
     @Test("a stuck consumer whose queue is full is one line with both", arguments: ["reject-publish", "drop-head"])

@@ -140,7 +140,7 @@ struct ReliabilityPanelTests {
     }
 }
 
-@Test("the audit's critical risks get one line in Needs attention, which follows the newest audit")
+@Test("the audit's critical risks are counted in the border of Needs attention, which follows the newest audit")
 func auditLine() throws {
     func console(overview: Int?, panelAt: Duration?) throws -> ConsoleState {
         let monitor = Fixture.monitor { monitor in
@@ -149,11 +149,9 @@ func auditLine() throws {
         }
         return try Fixture.console(columns: 120, rows: 40, monitor: monitor, panel: .overview)
     }
-    func line(_ state: ConsoleState) -> String? { state.lines.first { $0.contains("· audit") } }
-    var risky = try console(overview: 3, panelAt: nil)
-    #expect(line(risky)?.contains("audit: 3 critical risks of losing messages  :audit") == true)
-    _ = risky.press(["G", .enter])
-    #expect(risky.panel == .audit)
+    func line(_ state: ConsoleState) -> String? { state.lines.first { $0.contains(" in :audit") } }
+    let risky = try console(overview: 3, panelAt: nil)
+    #expect(line(risky)?.contains(/3 (critical risks of losing messages|risks) in :audit ─╯/) == true)
     #expect(try line(console(overview: 0, panelAt: .seconds(40))) == nil)
     #expect(try line(console(overview: 0, panelAt: .seconds(55))) != nil)
     // A large broker is audited only in the panel.

@@ -136,7 +136,7 @@ private struct Replay {
         while let frame = replay.nextFrame() {
             guard
                 let problem = frame.firstMatch(
-                    of: /(?:slower than publishers: |too slow  \S+ +)(\d+) (?:ready|waiting)/)
+                    of: /(?:slower than publishers: |too slow +\S+ +)(\d+) (?:ready|waiting)/)
             else {
                 continue
             }

@@ -33,7 +33,7 @@ func listAt80() throws {
             ╰──────────────────────────────────────────────────────────────────────────────╯
             ╭─ payments ───────────────────────────────────────────────────────────────────╮
             │ payments: no ack for 4m from 10.0.4.17:50112, which holds 10 messages; 211   │
-            │ ready; the oldest has waited at least 4m.                                     │
+            │ ready; the oldest has waited at least 4m.                                    │
             """)
     #expect(state.texts[19] == "ready 211" && state.lines[22].isEmpty)
     #expect(state.lines[23] == " enter open  c declare  p purge  ^d delete  / filter  s sort     ? help  q quit")
@@ -113,7 +113,7 @@ func detail() throws {
     #expect(effects.last == .monitor(.select(QueueID(vhost: "/", name: "payments"))))
     let lines = state.lines
     #expect(state.texts[2] == "queue payments")
-    #expect(lines[3] == " state running  ready 211  unacked 10/10!  oldest at least 4m  consumers 1  bytes –")
+    #expect(lines[3] == " state running  ready 211  unacked 10/10!  oldest at least 4m  consumers 1")
     #expect(lines[4] == " vhost /  classic, durable  on rabbit@mq-1")
     #expect(state.texts.contains("in 2.0/s · out 0/s · acked 0/s · unacked 10"))
     #expect(lines.contains("   CLIENT              PREFETCH  ACK USER TAG"))

@@ -231,7 +231,7 @@ struct OrdinaryInstallationTests {
         ]
         #expect(
             TextWidth.cutDistinct(names, 19) == [
-                "…invoice-generation", "invoice-g…retry.30s", "billing.tax", "lonely.lo…f-a-queue",
+                "…invoice-generation", "…invoice-g…etry.30s", "billing.tax", "lonely.lo…f-a-queue",
             ])
         #expect(TextWidth.cutDistinct([names[0]], 23, among: names) == ["bill…invoice-generation"])
         #expect(

@@ -12,7 +12,7 @@ package struct DashboardLayout {
     /// The minimum height, in rows, of the optional boxes that only a large screen shows.
     private static let minExtraBoxHeight = 4
     /// The minimum width, in columns, of the Exchanges box, which stands beside the Queues box.
-    private static let minExchangesWidth = 28
+    static let minExchangesWidth = 28
     /// The minimum width, in columns, of the Unacked box, which must fit queue names and meters.
     private static let minUnackedWidth = 32
     /// The shares of the panel's width that the boxes usually take, in per cent.

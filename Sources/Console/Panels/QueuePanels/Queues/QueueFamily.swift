@@ -104,10 +104,11 @@ extension [QueueRow] {
 
 extension Column<QueueRow> {
     /// A column that adds up the ready messages of a row's retry or dead-letter queues, which `members` returns.
-    static func folded(_ title: String, _ meaning: String, _ members: @escaping Read<[QueueRow]?>) -> Self {
+    static func folded(_ title: String, priority: Int, _ meaning: String, _ members: @escaping Read<[QueueRow]?>)
+        -> Self
+    {
         let width = 5
-        let highestPriority = 0
-        return count(title, width, highestPriority, meaning) { members($0)?.totalReady }.dimmedIfZero
+        return count(title, width, priority, meaning) { members($0)?.totalReady }.dimmedIfZero
             .written { members($0)?.totalReadyText ?? "" }.styled { members($0)?.problemRole }.hiddenIfEmpty
     }
 }

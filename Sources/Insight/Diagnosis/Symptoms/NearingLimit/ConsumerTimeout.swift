@@ -92,7 +92,7 @@ struct ConsumerTimeout: ProblemRule {
     var figure: String {
         let isClose = isHeld && !hasTimedOut
         return isClose
-            ? "\(heldSeconds.asAge) of \(timeoutSeconds.asAge) allowed" : "timed out after \(timeoutSeconds.asAge)"
+            ? "close to the \(timeoutSeconds.asAge) timeout" : "timed out after \(timeoutSeconds.asAge)"
     }
 
     var evidence: [String] {

@@ -93,9 +93,10 @@ struct AttentionBox: BoxView {
         let selected = showsFigures(in: size.columns) ? [] : selectionNotes(slots)
         let essentials = selected + (hiddenCount > 0 ? ["\(hiddenCount.grouped) more"] : [])
         // Without problems, the remarks are inside the box.
-        let long = (lines.isEmpty ? [] : remarks) + auditRemark(isBrief: false)
+        let wholeRemarks = lines.isEmpty ? [] : remarks
+        let long = [false, true].map { wholeRemarks + auditRemark(isBrief: $0) }
         let brief = (lines.isEmpty ? [] : briefRemarks) + auditRemark(isBrief: true)
-        let choices = [long] + (0...brief.count).map { Array(brief.dropLast($0)) }
+        let choices = long + (0...brief.count).map { Array(brief.dropLast($0)) }
         let notes = choices.map { (essentials + $0).joined(separator: " · ") }
         let note = notes.first { TextWidth.of($0) <= size.columns - Self.gap } ?? notes.last
         return TitledBox(

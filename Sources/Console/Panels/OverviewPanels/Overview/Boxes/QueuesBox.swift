@@ -24,12 +24,16 @@ struct QueuesBox: BoxView {
     }
 
     /// The width that the box needs for its border, the longest queue name and the most important numeric columns.
+    /// It includes the trend if the Exchanges box can spare the room.
     var wantedColumns: Int {
         let borderWidth = 4
         let maxNameWidth = 48
         let nameWidth = min(state[OverviewPanel.self].dashboard.longestName, maxNameWidth)
         let numbersWidth = alwaysShowsRates ? 43 : 21
-        return borderWidth + nameWidth + numbersWidth
+        let width = borderWidth + nameWidth + numbersWidth
+        let trendWidth = 10
+        let maxWidth = state.panelSize.columns - DashboardLayout.minExchangesWidth
+        return alwaysShowsRates && width + trendWidth <= maxWidth ? width + trendWidth : width
     }
     private var alwaysShowsRates: Bool { state.panelSize.columns >= Self.minColumnsForRates }
     var wantedRows: Int { 1 + queues.count }
