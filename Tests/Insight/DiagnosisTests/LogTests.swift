@@ -190,7 +190,8 @@ import WarrenManagementModel
         }
         #expect(
             watch.verdict.alarms.map(\.problem.summary) == [
-                "no message has been finished for 3m: 5 ready; the oldest has waited at least 3m20s; the cause is unknown"
+                "no message has been finished for 3m: 5 ready; the oldest has waited at least 3m20s; "
+                    + "the cause is unknown"
             ])
         try watch.pass(30) { $0.consumed("render", ready: 4, unacked: 1, redelivered: 1, prefetch: 1) }
         #expect(watch.alarms == ["warning work-waits render"])

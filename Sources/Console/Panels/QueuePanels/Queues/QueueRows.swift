@@ -72,7 +72,8 @@ enum QueueRows {
         },
         .init(ofRow: .folded("RETRY", priority: 6, "messages in its retry queues", \.family?.retries).id("retry")),
         .init(
-            ofRow: .folded("DEAD", priority: 0, "messages in its dead-letter queues", \.family?.deadLetters).id("dead")),
+            ofRow: .folded("DEAD", priority: 0, "messages in its dead-letter queues", \.family?.deadLetters)
+                .id("dead")),
         .init(
             ofRow: .number("TREND", 10, 6, "ready messages over the last minute, each queue on its own scale") { row in
                 // A trend is sorted by its size relative to the backlog.
