@@ -577,7 +577,7 @@ private let surroundings: [Situation] = [
     Situation("the broker does not answer", "critical broker-unreachable broker", minutes: 1) { scene, _ in
         scene.readings = [.contact(failure: "no route")]
     },
-    Situation("a node is down with its queue", "critical node-down mq-2", saying: "down; unavailable: down", minutes: 1)
+    Situation("a node is down with its queue", "critical node-down mq-2", saying: "down; the queue is down", minutes: 1)
     { scene, _ in
         scene.nodes.append(NodeReport(NodeInfo(name: "mq-2"), state: .down))
         scene.queue("orders", more: ["state": "down", "node": "mq-2"])

@@ -47,7 +47,7 @@ struct BlockedDelay: ProblemRule {
 
     var remedies: [Remedy] {
         [
-            Remedy(.browse, "Look at the first message, and move it to a queue of its own."),
+            Remedy(.browse, "Browse the first message, and move it to a queue of its own."),
             Remedy("Use a separate queue with its own TTL for each delay."),
         ]
     }

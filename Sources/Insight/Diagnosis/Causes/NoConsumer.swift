@@ -124,7 +124,7 @@ struct NoConsumer: ProblemRule {
                 Remedy(.move, "Move the messages to another queue."),
             ]
             : [
-                Remedy(.browse, "Look at the messages to see what they are for."),
+                Remedy(.browse, "Browse the messages to see what they are for."),
                 Remedy("Start its consumers, or correct the name of the queue that they read."),
                 Remedy(.deleteQueue, "If its application is retired, delete the queue. Its messages are then lost."),
             ]

@@ -65,7 +65,8 @@ struct QueueDown: ProblemRule {
         if isPaused { return "paused: it accepts messages, but delivers none" }
         if let smallSide { return "cut off: reachable only on the side of \(smallSide.listed)" }
         // The members of a queue in a minority may well be running, as during a partition and just after it.
-        return state == "minority" ? "unavailable: most members are unreachable" : "unavailable: \(state)"
+        if state == "minority" { return "most members are unreachable" }
+        return state == "crashed" ? "the queue has crashed" : "the queue is \(state)"
     }
 
     var figure: String {

@@ -100,7 +100,7 @@ import WarrenTerminal
         var watcher = try Watcher()
         _ = watcher.state.press([",", ","])
         watcher.addCrashedQueue("new")
-        #expect(watcher.pass(30).map(\.summary) == ["production: new: unavailable: crashed."])
+        #expect(watcher.pass(30).map(\.summary) == ["production: new: the queue has crashed."])
         watcher.status = .unreachable(.unreachable("mq", reason: "connection refused"))
         #expect(watcher.pass(30).first?.summary.hasPrefix("production: mq cannot be reached") == true)
         #expect(watcher.state.past.shownTime != nil)

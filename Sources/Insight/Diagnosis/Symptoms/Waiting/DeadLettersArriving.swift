@@ -169,7 +169,7 @@ struct DeadLettersArriving: ProblemRule {
 
     var remedies: [Remedy] {
         [
-            Remedy(.browse, "Look at the messages: they are grouped by their error."),
+            Remedy(.browse, "Browse the messages: they are grouped by their error."),
             Remedy(.sendBack, "Send them back once the cause is fixed."),
         ]
     }

@@ -27,7 +27,7 @@ struct OldDeadLetters: ProblemRule {
 
     var remedies: [Remedy] {
         [
-            Remedy(.browse, "Look at the messages: they are grouped by their error."),
+            Remedy(.browse, "Browse the messages: they are grouped by their error."),
             Remedy(.sendBack, "Send them back to where they failed."),
         ]
     }
