@@ -183,6 +183,9 @@ import WarrenReports
         #expect(gate(.safeToStop, [mail], accepting: ["unavailable-queues", "lost-messages=mail"]).isYes)
         mail.messageBytesPersistent = 900
         #expect(gate(.safeToStop, [mail], accepting: ["unavailable-queues"]).isYes)
+        mail.messages = 3
+        mail.messageBytesPersistent = nil
+        #expect(gate(.safeToStop, [mail], accepting: ["unavailable-queues"]).lines[0] == "a safe to stop: unknown")
     }
 
     @Test(

@@ -5,6 +5,8 @@ import WarrenTopology
 struct DeadLetterInflow: Sendable {
     /// Dead letters are flowing if one has arrived within this many seconds, or if they keep a slower rhythm.
     private static let minPause = 120.0
+    /// From this share of its limit in bytes, a queue counts as full.
+    private static let fullShare = 0.9
     /// The dead letters of one routing key are followed to at most this many queues.
     private static let maxTargets = 64
     /// The most queues whose samples are requested at once.
@@ -27,9 +29,12 @@ struct DeadLetterInflow: Sendable {
             guard let exchange = rules.deadLetterExchange, !rules.keepsDeadLetters else { continue }
             let routes = routing.deadLetterRoutes(
                 of: queue.id, exchange: exchange, key: rules.deadLetterKey, limit: maxTargets)
-            for name in Set(routes.flatMap(\.route.queues)) {
-                sourcesByTarget[QueueID(vhost: queue.vhost, name: name.wrappedValue), default: []].append(queue.id)
-            }
+            let mayReachAnyQueue = routes.contains { $0.queues == nil }
+            let reached =
+                mayReachAnyQueue
+                ? targets.map(\.id).filter { $0.vhost.exact == queue.vhost.exact && $0 != queue.id }
+                : routes.flatMap { $0.queueIDs(in: queue.vhost) }
+            for id in Set(reached) { sourcesByTarget[id, default: []].append(queue.id) }
         }
         let fedTargets = targets.filter { sourcesByTarget[$0.id] != nil }
         let keepsSamples = broker.has(.keptCounters) && broker.keepsHistory
@@ -39,7 +44,7 @@ struct DeadLetterInflow: Sendable {
             let isFlowing =
                 countsDeadLetters
                 ? target.messageStats?.publish?.rate ?? 0 > 0
-                : pasts[target.id].map { showsArrivals($0, in: target, on: broker.traits) }
+                : pasts[target.id].flatMap { showsArrivals($0, in: target, on: broker.traits) }
             return DeadLetterInflow(target: target.id, sources: sourcesByTarget[target.id] ?? [], isFlowing: isFlowing)
         }
     }
@@ -56,15 +61,26 @@ struct DeadLetterInflow: Sendable {
         return pasts
     }
 
-    /// Whether a queue keeps getting messages that no publisher has sent.
-    private static func showsArrivals(_ past: KeptCounters, in queue: QueueInfo, on broker: BrokerTraits) -> Bool {
+    /// Whether a queue keeps getting messages that no publisher has sent; nil if its samples cannot show that.
+    private static func showsArrivals(_ past: KeptCounters, in queue: QueueInfo, on broker: BrokerTraits) -> Bool? {
         let samples = past.balanceSamples
+        guard samples.count > 1 else { return queue.messages == 0 ? false : nil }
         let surplus = samples.map { $0.held + $0.left - $0.entered }
-        // A queue that expires or drops messages does not grow, so any that it holds must be recent.
+        let recentSurplus = zip(samples, surplus).filter { $0.0.from >= -minPause }.map(\.1)
+        // A queue with a short TTL does not grow, so any message that it holds must be recent.
         let rules = QueueRules(queue, on: broker)
-        let isShortLived = rules.messageTTL.map { Double($0) / 1_000 <= Balance.span } ?? false
-        let isPushedOut = rules.dropsHead && queue.messages ?? 0 >= rules.maxLength ?? .max
-        if isShortLived || isPushedOut { return zip(samples, surplus).contains { $0.from >= -minPause && $1 > 0 } }
-        return Loss(times: samples.map(\.from), differences: surplus)?.continues(minPause: minPause) ?? false
+        if let ttl = rules.messageTTL, Double(ttl) / 1_000 <= Balance.span { return recentSurplus.contains { $0 > 0 } }
+        // Without clients the figures have no noise, so each rise counts, even if old messages expire as fast.
+        let hasClients = Set(samples.map { $0.entered + $0.left }).count > 1
+        if !hasClients, zip(recentSurplus, recentSurplus.dropFirst()).contains(where: <) { return true }
+        if Loss(times: samples.map(\.from), differences: surplus)?.continues(minPause: minPause) == true { return true }
+        return rules.dropsHead && isNearLimit(queue, rules) ? nil : false
+    }
+
+    /// Whether a new message may push an old one out, so that the queue's length does not change.
+    private static func isNearLimit(_ queue: QueueInfo, _ rules: QueueRules) -> Bool {
+        if let limit = rules.maxLength, queue.messages ?? 0 >= limit { return true }
+        guard let limit = rules.maxBytes else { return false }
+        return Double(queue.messageBytes ?? limit) >= fullShare * Double(limit)
     }
 }

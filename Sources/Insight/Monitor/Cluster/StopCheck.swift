@@ -95,8 +95,12 @@ package struct StopCheck: Hashable, Sendable {
         // A source that stops with the node sends nothing meanwhile.
         let inflows = (census.value?.inflows ?? []).filter { !$0.sources.allSatisfy(impact.unavailable.contains) }
         let countsBytes = state.capabilities?.has(.countsPersistentBytes) != false
+        // RabbitMQ 4 reports the persistent bytes only to the census, which asks for them.
+        let measurableQueues = stoppedQueues.filter {
+            countsBytes && (census.value != nil || $0.messageBytesPersistent != nil)
+        }
         let risks =
-            Self.deletions(among: remainingQueues, clients) + Self.losses(in: countsBytes ? stoppedQueues : [], inflows)
+            Self.deletions(among: remainingQueues, clients) + Self.losses(in: measurableQueues, inflows)
             + Self.unverifiedReplicas(hostedQueues, census.value) + Self.unavailability(impact)
         raise(clusterObjections, risks, accepting: acceptedRisks)
         unavailableQueues = impact.unavailable
@@ -342,14 +346,16 @@ package struct StopCheck: Hashable, Sendable {
     /// The messages that are lost although their queue comes back: the transient ones that it holds, and the dead letters
     /// that are sent to it meanwhile.
     private static func losses(in stoppedQueues: [QueueInfo], _ inflows: [DeadLetterInflow]) -> [QueueRisk] {
-        let holdingTransient = stoppedQueues.filter { queue in
-            guard queue.type == .classic, let persistentBytes = queue.messageBytesPersistent else { return false }
-            return queue.messageBytes ?? 0 > persistentBytes
-        }
+        let classicQueues = stoppedQueues.filter { $0.type == .classic }
+        let holdingTransient = classicQueues.filter { $0.messageBytes ?? 0 > $0.messageBytesPersistent ?? .max }
+        let unmeasured = classicQueues.filter { $0.messages ?? 0 > 0 && $0.messageBytesPersistent == nil }
         func targets(flowing: Bool?) -> [QueueID] { inflows.filter { $0.isFlowing == flowing }.map(\.target) }
         return [
             QueueRisk(kind: .lostMessages, answer: .no, queues: holdingTransient.map(\.id)) {
                 "the transient messages in \($0) would be lost"
+            },
+            QueueRisk(kind: .lostMessages, answer: .unknown, queues: unmeasured.map(\.id)) {
+                "any transient messages in \($0) would be lost, and the broker does not show whether there are any"
             },
             QueueRisk(kind: .lostMessages, answer: .no, queues: targets(flowing: true)) {
                 "dead letters keep arriving in \($0), and would be lost until it is back"
