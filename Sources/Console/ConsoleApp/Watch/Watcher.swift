@@ -35,10 +35,10 @@ package final class Watcher: Sendable {
         }
     }
 
-    /// What is polled: all that the overview and the failover panel show of a past moment.
-    private static let resources: Set<Resource> = [
-        .overview, .nodes, .queues, .channels, .exchanges, .wiring, .faults, .timeline, .leadership,
-    ]
+    /// What the overview shows of a past moment.
+    private static let resources: Set<Resource> = [.overview, .nodes, .queues, .channels, .exchanges, .wiring]
+    /// What the Failover panel adds. That takes several times as many requests, so it needs a recording or a probe.
+    private static let failoverResources: Set<Resource> = [.faults, .timeline, .leadership]
     /// On a broker with many queues, at most this many queues with a problem are read in full.
     private static let maxTroubledQueues = 20
     /// If the work falls behind by more than this many states, the oldest are skipped.
@@ -68,8 +68,10 @@ package final class Watcher: Sendable {
         let (states, continuation) = AsyncStream.makeStream(
             of: MonitorState.self, bufferingPolicy: .bufferingNewest(Self.maxPendingStates))
         self.states = states
+        let followsFailovers = settings.recording != nil || settings.probe != nil
         client = PollingClient(
-            endpoints: settings.endpoints, interval: settings.interval, visible: Self.resources,
+            endpoints: settings.endpoints, interval: settings.interval,
+            visible: Self.resources.union(followsFailovers ? Self.failoverResources : []),
             queues: .fullest(in: settings.vhost), diagnosis: settings.diagnosis.recalling(settings.history)
         ) { continuation.yield($0) }
     }
