@@ -135,9 +135,11 @@ package struct ReadMessage: Hashable, Sendable {
     /// The names that ``value(named:)`` knows besides properties and headers.
     package static let ownNames = ["reason", "origin", "key", "exchange"]
 
+    private static let propertyNames = BasicProperties.texts.map(\.name) + ["delivery_mode", "priority", "timestamp"]
+
     /// The value of one of the ``ownNames``, a header, a property or a ``BodyField``, as text; nil if the message has
     /// none. The prefix `header.` selects a header whose name is also one of the ``ownNames``, as in `header.key`.
-    /// The prefix `body.` is needed only if the message has another field of that name.
+    /// The prefix `body.` is needed only if a property, a header or one of the ``ownNames`` has that name too.
     package func value(named name: String) -> String? {
         switch name {
         case "key": return routingKey
@@ -155,6 +157,8 @@ package struct ReadMessage: Hashable, Sendable {
             let isPathInHeader = name.contains { $0 == "." || $0 == "[" }
             let fields = isPathInHeader ? headerFields : propertyFields
             if let field = fields.first(where: { $0.name == name }) { return field.value.words }
+            // A condition about a property must not select the messages that lack it.
+            guard !Self.propertyNames.contains(name) else { return nil }
             let nameInBody = "\(BodyField.root).\(name)"
             return bodyFields { $0 == nameInBody }.first?.text
         }

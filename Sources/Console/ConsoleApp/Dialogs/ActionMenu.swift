@@ -99,7 +99,10 @@ struct ActionMenu: ConsoleDialog {
             return DialogLine.choice(
                 TextWidth.padRight(keys[index], keyWidth + 1), text, isFocused: index == cursor, isGrey: refusal != nil)
         }
-        let note = changeRefusal.map { [.empty] + DialogLine.wrap("No changes: \($0)", .dim, canvas.dialogWidth) }
-        canvas.putDialog(title, lines + (note ?? []))
+        let hasChanges = actions.contains { $0.group == .change }
+        let note =
+            changeRefusal.map { "No changes: \($0)" }
+            ?? (hasChanges ? "Nothing is deleted before you confirm it." : nil)
+        canvas.putDialog(title, lines + (note.map { [.empty] + DialogLine.wrap($0, .dim, canvas.dialogWidth) } ?? []))
     }
 }

@@ -17,7 +17,7 @@ extension Action {
         group: .change, footerRank: 4)
 
     package static let pause = Action(
-        name: "pause", defaultKeys: ["z"], label: "pause",
+        name: "pause", defaultKeys: ["z"], label: "pause view",
         description: "pause or resume refreshing", scope: .everywhere,
         group: .console, footerRank: 7)
 

@@ -9,12 +9,14 @@ extension [Impact] {
     package var hasLaterOnes: Bool { contains { $0.timing == .later } }
 
     /// One line for each consequence: first what happens at once, then what happens later, and the worst first in each.
+    /// Notes come last, because a short screen cuts from the end.
     package func lines(showsDetails: Bool, width: Int) -> [DialogLine] {
         // If everything happens at once, there is no need to say when.
         let showsTiming = hasLaterOnes
         var lines: [DialogLine] = []
         var previousTiming: Impact.Timing?
-        for impact in sorted(by: { ($0.timing, $0.severity) < ($1.timing, $1.severity) }) {
+        let ordered = sorted { ($0.timing, $0.severity) < ($1.timing, $1.severity) }
+        for impact in ordered.filter({ $0.severity != .note }) + ordered.filter({ $0.severity == .note }) {
             let label = impact.timing == previousTiming ? Impact.Timing.blankLabel : impact.timing.label
             let margin: [Phrase] = showsTiming ? [(label, .header)] : []
             let text = showsDetails ? impact.sentence : impact.headline

@@ -62,6 +62,7 @@ package struct QueueCopy: Hashable, Sendable {
         replacement.copy = self
         replacement.performAsConfirmed = nil
         replacement.usesAMQP = true
+        replacement.actsAtOnce = false
         replacement.perform = { clients throws(EndpointError) in
             FileManager.default.createPrivateDirectory(directory)
             return try await perform(clients)

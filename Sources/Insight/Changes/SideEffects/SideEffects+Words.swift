@@ -25,7 +25,7 @@ extension SideEffects {
             impact(.loss, counting: refusedDeadLetters) { total, names in
                 "A full queue rejects dead letters: \(total) sent to \(names)."
             },
-            impact(.note, counting: deadLetters) { total, names in "Dead-letters \(total) to \(names)." },
+            impact(.note, counting: deadLetters) { total, names in "The dead letters (\(total)) go to \(names)." },
             Self.deletion(.risk, of: exchanges.map(\.name), "auto-delete exchange"),
             warnings.sorted { $0.key < $1.key }.map { $0.key.impact(on: $0.value.sorted()) },
             Self.impacts(of: findings + expectedFindings),

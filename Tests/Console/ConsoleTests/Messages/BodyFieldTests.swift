@@ -92,6 +92,12 @@ struct BodyFieldTests {
         #expect(!state.shows("no message has the field") && state.feed?.log.rows.map(\.number) == [8])
     }
 
+    @Test("the name of a property never means a field of the body")
+    func propertyIsNoBodyField() {
+        let message = ReadMessage(exchange: "", key: [], body: Array(#"{"type": "test"}"#.utf8), receivedAt: 0)
+        #expect(message.value(named: "type") == nil && message.value(named: "body.type") == "test")
+    }
+
     @Test("messages can be grouped by a property and by a field of the body")
     func grouping() throws {
         var log = try #require(try orders().feed?.log)

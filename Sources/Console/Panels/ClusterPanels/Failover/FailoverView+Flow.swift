@@ -50,7 +50,7 @@ extension FailoverView {
         switch queue.flow?.delivery {
         case .paused(let pause): (FailoverWords.length(of: pause), pause.isOver ? .warning : .critical)
         case _ where queue.wasDown || queue.isInMinority: (queue.leader == nil ? "down" : "was down", .critical)
-        case .moving: ("none over \(FailoverWords.shortestPause)", .good)
+        case .moving: ("under \(FailoverWords.shortestPause)", .good)
         case .waiting: ("waited", .text)
         case .idle: ("idle", .dim)
         case .notMeasured: ("not measured", .dim)

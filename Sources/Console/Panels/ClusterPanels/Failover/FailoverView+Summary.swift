@@ -24,7 +24,8 @@ extension FailoverView {
         let messagesTitle = countsMessages ? messageSource(state).title : "Messages"
         canvas.draw(TitledBox(messagesTitle), in: part(0, outageColumn)) { canvas in
             if countsMessages { return put(counts(timeline, state, namesSource: false), &canvas) }
-            putWrapped("Losses are not counted." + (probeOffer(state).map { " Press \($0)." } ?? ""), .dim, &canvas)
+            let offer = probeOffer(state).map { "Test messages can show losses. Press \($0)." }
+            putWrapped(offer ?? "Losses are not counted here.", .dim, &canvas)
         }
         canvas.draw(TitledBox("Outage"), in: part(outageColumn, safetyColumn)) { put(outages(timeline), &$0) }
         canvas.draw(TitledBox("Safety"), in: part(safetyColumn, area.columns)) { drawSafetyNote(state, &$0) }

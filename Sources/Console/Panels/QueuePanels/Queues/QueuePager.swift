@@ -46,11 +46,12 @@ struct QueuePager: ListArranger {
         return request
     }
 
-    /// Folds retry and dead-letter queues into the row of their work queue. One with a problem keeps its own row.
+    /// Folds retry and dead-letter queues into the row of their work queue. One with a problem or consumers keeps
+    /// its own row.
     func merging(_ rows: [ObjectRow], except inUse: Set<ObjectRef>, _ state: any PanelContext) -> [ObjectRow] {
         guard state.panel == .queues, QueuesPanel.isFolded(state) else { return rows }
         let queues = QueueFamily.fold(rows.compactMap(\.queueRow), QueueContext(state)) {
-            $0.isProblem || inUse.contains(.queue($0.id))
+            $0.isProblem || $0.queue.consumers ?? 0 > 0 || inUse.contains(.queue($0.id))
         }
         let queuesByID = Dictionary(queues.map { ($0.id, $0) }) { first, _ in first }
         return rows.compactMap { row in

@@ -116,7 +116,7 @@ struct ConfirmsBox: BoxView {
         let rate = Figures.perSecond(channels.reduce(0) { $0 + $1.publishRate })
         var textsLongestFirst = ["no confirms: \(name)\(moreSuffix), \(rate)", "no confirms: \(name)\(moreSuffix)"]
         if channels.count > 1 {
-            textsLongestFirst += ["\(channels.count) without confirms", "no confirms: \(channels.count)"]
+            textsLongestFirst += ["no confirms: \(channels.count) channels", "no confirms: \(channels.count)"]
         }
 
         if let text = textsLongestFirst.first(where: { TextWidth.of($0) <= width }) { return text }
