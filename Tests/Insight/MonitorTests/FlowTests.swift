@@ -64,6 +64,22 @@ import WarrenReports
         #expect(timeline.queues.first { $0.id.name == "payments" }?.flow?.delivery == .moving)
     }
 
+    @Test("however often a node fails, an hour of traffic is kept")
+    func boundedTraffic() {
+        let sample = QueueFlow.Sample(published: 5, delivered: 5, finished: 5, depth: 0)
+        let reading = FlowReading(
+            id: id("jobs"), samples: Array(repeating: sample, count: 120), timestamp: nil, consumers: nil)
+        var watch = FlowWatch()
+        var log = ClusterLog()
+        for round in 1...12 {
+            let now = Milliseconds(seconds: Double(round * 600))
+            let failure = ClusterTimeline.Event(at: now, kind: .nodeDown, node: "b", state: .down)
+            log.merge(ClusterTimeline(now: now, wallClock: 0, nodes: [], events: [failure]))
+            watch.record(reading, askedAt: now, log)
+        }
+        #expect(watch.flows.map(\.samples.count) == [FlowWatch.maxKeptSteps])
+    }
+
     @Test("messages that stand still without a failure are not called moving")
     func waiting() {
         var log = ClusterLog()

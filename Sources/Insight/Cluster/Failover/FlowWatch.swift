@@ -77,6 +77,8 @@ package struct FlowWatch: Sendable {
     private static let overlap = QueueFlow.step * 4
     /// The traffic around this many of the nodes' events is kept.
     private static let maxKeptEvents = 40
+    /// However often nodes fail, no more steps are kept than make up an hour.
+    package static let maxKeptSteps = 720
 
     package private(set) var flows: [QueueFlow] = []
     private var askedAt: [QueueID: Milliseconds] = [:]
@@ -115,9 +117,12 @@ package struct FlowWatch: Sendable {
         }
         flows.merge([flow])
         let keptTimes = [log.now] + log.events.filter { $0.queue == nil }.suffix(Self.maxKeptEvents).map(\.at)
-        flows = flows.keepingSteps { _, index in
+        let steps = Set(flows.flatMap { Array($0.samples.keys) + $0.consumers.keys })
+        let wantedSteps = steps.filter { index in
             keptTimes.contains { (QueueFlow.start(of: index) - $0).magnitude <= Self.retention }
         }
+        let keptSteps = Set(wantedSteps.sorted().suffix(Self.maxKeptSteps))
+        if keptSteps != steps { flows = flows.keepingSteps { keptSteps.contains($1) } }
     }
 
     private mutating func newestIndex(of reading: FlowReading, askedAt time: Milliseconds) -> Int {

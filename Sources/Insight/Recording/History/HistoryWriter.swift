@@ -169,7 +169,10 @@ struct HistoryFiles {
     }
 
     private mutating func writeMoment(_ state: MonitorState) throws {
-        guard let moment = segment?.maker.moment(of: state), let writer = segment?.writer else { return }
+        guard var moment = segment?.maker.moment(of: state), let writer = segment?.writer else { return }
+        // Earlier segments have the older traffic.
+        let firstStep = QueueFlow.index(at: state.clusterLog.now - Milliseconds(seconds: BrokerHistory.segmentTime))
+        moment.flows = moment.flows.keepingSteps { $1 >= firstStep }
         let sizeBefore = writer.size
         try writer.add(moment, of: history.broker)
         credit -= Double(writer.size - sizeBefore)
