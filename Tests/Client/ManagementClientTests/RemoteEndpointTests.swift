@@ -754,11 +754,11 @@ import WarrenTestSupport
     @Test(
         "a message with a delivery time is no AMQP 1.0 message, and a conversion takes it only when it is due",
         arguments: [
-            ("x-opt-delivery-time", FieldValue.int64(999_000), nil),
+            ("x-opt-delivery-time", FieldValue.int64(999_000), StayReason.unroutable),
             ("x-opt-delivery-time", .int64(1_060_000), StayReason.notDue),
             ("x-opt-delivery-time", .timestamp(1_060), .notDue), ("x-opt-reply-type", .int64(1), .otherProtocol),
         ])
-    func deliveryTime(header: String, value: FieldValue, expected: StayReason?) async throws {
+    func deliveryTime(header: String, value: FieldValue, expected: StayReason) async throws {
         try await withEndpoint(Self.endsOn44) { endpoint, _ in
             var message = ReadMessage(exchange: "", key: Array("here".utf8), body: [], receivedAt: 1_000_000)
             message.properties.headers = FieldTable([FieldTable.Pair(name: header, value: value)])
@@ -766,6 +766,7 @@ import WarrenTestSupport
             order.conversionLeg = .out
             var router = MoveRouter(try await MovePlan.read(order, at: endpoint))
             let reason: StayReason? = if case .stays(let reason) = router.decide(message) { reason } else { nil }
+            // This broker has no exchanges, so a message that passes both checks has no route.
             #expect(reason == expected)
         }
     }

@@ -38,12 +38,12 @@ struct HealthWatchTests {
         #expect(findClosedPort(at: 7, listedAt: 5, state: state) == HealthChecks())
     }
 
-    @Test("a healthy broker is asked every ten seconds, and the checks are incomplete until its first answer")
+    @Test("a healthy broker is asked every 20 seconds, and the checks are incomplete until its first answer")
     mutating func pace() {
         let isFirstAsked = watch.ask(at: .zero)
         #expect(isFirstAsked && watch.checks(ownNode: nil).isIncomplete && watch.dueAt == nil)
         watch.receive(HealthChecks(), ownNode: nil, Cluster(), listedAt: nil, at: .seconds(1))
-        #expect(watch.checks(ownNode: nil) == HealthChecks() && watch.dueAt == .seconds(10))
+        #expect(watch.checks(ownNode: nil) == HealthChecks() && watch.dueAt == .seconds(20))
     }
 
     /// The checks of a broker at which those in `failing` answer 503, and all others `otherStatus`.

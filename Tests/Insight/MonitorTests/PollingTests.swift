@@ -165,7 +165,7 @@ import WarrenManagementModel
 
     @Test("a selected queue is asked for at once, then with each refresh, and no longer once it is deselected")
     func selection() {
-        var rig = MonitorRig(.ownEngine)
+        var rig = MonitorRig(.ownEngine, visible: [.queues])
         rig.queues = [QueueInfo("q", ready: 0)]
         let id = rig.queues[0].id
         rig.run(until: 0.4)
@@ -178,6 +178,16 @@ import WarrenManagementModel
         rig.send(.select(nil))
         rig.run(until: 9)
         #expect(rig.times(of: .queue(id)) == [0.4, 1, 2])
+    }
+
+    @Test("on the overview, the selected queue is asked for once a minute")
+    func selectionOnOverview() {
+        var rig = MonitorRig(.ownEngine)
+        rig.queues = [QueueInfo("q", ready: 0)]
+        rig.run(until: 0.4)
+        rig.send(.select(rig.queues[0].id))
+        rig.run(until: 90)
+        #expect(rig.times(of: .queue(rig.queues[0].id)) == [0.4, 60])
     }
 
     @Test("a list that is shown again waits for its turn")

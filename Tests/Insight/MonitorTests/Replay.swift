@@ -122,8 +122,7 @@ final class Replay {
     /// Warren polls this many seconds after the recorder did, so that it finds each round of answers complete.
     private static let offset = 3.0
 
-    private(set) var endpoint: RemoteEndpoint
-    private let hasMetrics: Bool
+    let endpoint: RemoteEndpoint
     private(set) var state: MonitorState
     /// Every warning or critical problem that was shown at any time.
     private(set) var raised: [Problem.Key: Problem] = [:]
@@ -133,15 +132,17 @@ final class Replay {
     private var events: [MonitorCore.Event] = [.started]
     private var wakeAt: Duration?
 
+    /// - Parameter hasMetrics: An endpoint keeps the metrics for some seconds of the real clock, so they do not change.
     init(wallClock: Double = 0, isCheck: Bool = true, hasMetrics: Bool = false, _ script: @escaping Script) throws {
-        self.hasMetrics = hasMetrics
         server = try ScriptedServer { [clock] request in
             let time = clock.now.withLock { $0 / .seconds(1) } + Self.offset
             let answer = script(request.line.replacing("GET /api/", with: ""), time)
             let body = request.line.hasPrefix("GET /metrics") ? answer.json?.stringValue ?? "" : answer.body
             return answer.status.map { .json(body, status: $0) } ?? .sendAndClose("")
         }
-        endpoint = try Self.endpoint(of: server, hasMetrics: hasMetrics)
+        endpoint = try RemoteEndpoint(
+            EndpointURL(server.url), credentials: Credentials(user: "guest", password: "guest"),
+            metrics: MetricsAddresses([hasMetrics ? server.url : "off"]))
         var options = DiagnosisOptions()
         options.isHurried = isCheck
         core = MonitorCore(
@@ -153,12 +154,6 @@ final class Replay {
     /// For a recording without a date. Its clients seem to have been connected for a long time.
     convenience init(_ answers: RecordedAnswers) throws {
         try self.init(wallClock: 2e9) { answers.answer(to: $0, at: $1) }
-    }
-
-    private static func endpoint(of server: ScriptedServer, hasMetrics: Bool) throws -> RemoteEndpoint {
-        try RemoteEndpoint(
-            EndpointURL(server.url), credentials: Credentials(user: "guest", password: "guest"),
-            metrics: MetricsAddresses([hasMetrics ? server.url : "off"]))
     }
 
     deinit { server.stop() }
@@ -186,10 +181,6 @@ final class Replay {
                 guard let wakeAt, wakeAt <= .seconds(seconds - Self.offset) else { return self }
                 clock.now.withLock { $0 = wakeAt }
                 events = [.woken]
-                // An endpoint keeps the metrics for some seconds of the real clock.
-                if hasMetrics {
-                    #expect(throws: Never.self) { endpoint = try Self.endpoint(of: server, hasMetrics: true) }
-                }
             }
             let output = core.apply(events.removeFirst(), at: clock.now.withLock { $0 })
             wakeAt = output.wakeAt

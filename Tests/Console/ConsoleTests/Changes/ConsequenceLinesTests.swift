@@ -36,14 +36,14 @@ struct ConsequenceLinesTests {
         return state
     }
 
-    @Test("what happens now comes first, and the worst first within that, at 80 columns")
+    @Test("what happens now comes first, the worst first within that, and notes last, at 80 columns")
     func order() throws {
         let expected = [
             "The decision.", "",
             "NOW    ▲ A length limit dead-letters 1,066 messages from 2 queues.",
-            "       · The policy limits no longer applies to 5 queues.",
             "LATER  ✖ Rejected messages are dropped from 9 queues.",
-            "       ▲ Messages are dead-lettered after 1 minute in refunds.", "",
+            "       ▲ Messages are dead-lettered after 1 minute in refunds.",
+            "NOW    · The policy limits no longer applies to 5 queues.", "",
             "d  show the details",
         ]
         let lines = try console().lines.drop { !$0.contains(expected[0]) }
