@@ -145,7 +145,7 @@ final class Facts {
         if (record.consumerCount ?? 0) == 0, awaitsRouting { return false }
         // The history adds a row only when the figures change.
         let hasChanged = record.history.rows.count > 1
-        let hasMessages = (record.history.last?.total ?? 0) > 0
+        let hasMessages = (record.history.last?.stored ?? 0) > 0
         return hasChanged || hasMessages
     }
 

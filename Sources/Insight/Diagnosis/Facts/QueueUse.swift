@@ -77,7 +77,7 @@ extension Facts {
 extension QueueFacts {
     /// - Parameter countsDeliveries: Whether the list of counts of a large broker includes the deliveries.
     fileprivate func use(standbys: Set<QueueID>?, countsDeliveries: Bool) -> QueueUse? {
-        if latest.total > 0 || record.consumedAt != nil || hasHadTraffic || isMeantToIdle { return .used }
+        if latest.stored > 0 || record.consumedAt != nil || hasHadTraffic || isMeantToIdle { return .used }
         guard let standbys, !isNewerThanRouting else { return nil }
         if standbys.contains(id) || role == .delay { return .used }
         guard record.rules != nil, record.consumerCount == 0, isServing else { return nil }
