@@ -74,7 +74,7 @@ struct PluginPanelsTests {
         #expect(try api.call("GET", "feature-flags").contains(#""state":"disabled""#))
         await headless.run("upgrade")
         try await headless.wait(for: "the disabled flag") { $0.list.rows.contains { $0.ref.name == Self.flag } }
-        await headless.press(["j"])
+        await headless.press(["g"])
         try await confirm("r", headless)
         #expect(try !api.call("GET", "feature-flags").contains(#""state":"disabled""#))
     }

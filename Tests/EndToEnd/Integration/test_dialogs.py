@@ -21,7 +21,7 @@ SUBMIT = ["", "\r"]
 LOSS = re.compile(r"will be deleted|Deletes the queue with|are deleted permanently|drops (about )?\d+ message|drop every message|are lost, not|will drop")
 NOT_ON_RABBITMQ_4_3 = {
     "transfer-leader": "RabbitMQ has no such request", "fault": "only for Warren", "restart": "only for Warren",
-    "upgrade-fix": "4.3 is the last release; test_upgrade.py covers the earlier ones"}
+    "upgrade-fix": "4.3 has nothing to fix; test_upgrade.py covers the earlier releases"}
 
 
 class Says(str):

@@ -54,7 +54,7 @@ extension ConsoleState {
     arguments: [Size(columns: 120, rows: 40), Size(columns: 160, rows: 48)])
 func largerScreenShowsMore(size: Size) throws {
     // These only tell how to reach what a small screen hides.
-    let hints: Set<Substring> = ["tab:", "next", "section", "more", "and", "enter", "shows", "line", "lines"]
+    let hints: Set<Substring> = ["tab:", "next", "section", "more", "and", "enter", "shows", "line", "lines", "note"]
     // Every section of a quorum queue and of a classic one.
     let sections = [1, 3].flatMap { row in
         QueuePane.allCases.indices.map { tabs in
