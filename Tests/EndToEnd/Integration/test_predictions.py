@@ -163,6 +163,8 @@ class Run:
             console.press("8")
             console.expect(name)
             console.press(f"/{name}\r", "\x04")
+            if "details" in console.expect("Cancel", " old"):
+                console.press("d")
             return console.expect("Cancel", " old").rpartition("policy?")[2]
 
     def publish(self, side, count=16):

@@ -18,7 +18,7 @@ def test_a_dialog_speaks_of_the_deletion_that_its_change_brings_along(new_warren
     """A connection takes its exclusive queue along, and the last binding its auto-delete exchange."""
     def confirm(first_words, last_words, deleted):
         screen = console.expect(first_words, last_words, "Cancel")
-        assert re.search(r"(?<!auto-)delet|lost", screen[screen.index(first_words):screen.rindex("Cancel")])
+        assert re.search(r"(?<!auto-)delet|lost", screen[screen.index(first_words):screen.rindex("Cancel")]), screen
         console.press("\t", "\r", "", "")
         eventually(lambda: broker.http("GET", deleted)[0] == 404, f"the end of {deleted}")
 
@@ -42,7 +42,7 @@ def test_a_dialog_speaks_of_the_deletion_that_its_change_brings_along(new_warren
         console.press("/events\r", "\r")
         console.expect("orders")
         console.press("j", "x")
-        confirm("Unbind", "no longer", "exchanges/%2F/events")
+        confirm("Remove binding", "no longer", "exchanges/%2F/events")
 
 
 def block_the_start(data):
