@@ -118,7 +118,7 @@ def record(demo):
         watch(2)
 
     demo.wait_for("Tour 1/6")
-    demo.wait_for("92 dead letters")
+    demo.wait_for(r"orders\.eu .* 92 ")
     demo.tmux("send-keys", ":browse orders.eu.dlq", "Enter")
     demo.wait_for("at most")
     demo.press("enter")
