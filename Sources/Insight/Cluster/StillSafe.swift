@@ -171,7 +171,9 @@ package struct StillSafe: Sendable {
 
     /// Such as "mail is down."; nil if there are no queues.
     private static func sentence(_ queues: [String], are state: String) -> String? {
-        queues.isEmpty ? nil : "\(queues.listed) \(queues.count == 1 ? "is" : "are") \(state)."
+        guard !queues.isEmpty else { return nil }
+        let verb = queues.count == 1 ? "is" : "are"
+        return "\(queues.listed) \(verb) \(state)."
     }
 
     /// What one more failure would do.

@@ -248,7 +248,7 @@ extension Column {
     /// A copy of the name column for which the table drops other columns rather than truncate a name.
     package var keptWhole: Self { with { $0.layout.keepsWhole = true } }
 
-    /// Keeps a title for the output that scripts read, whatever the screen calls the column.
+    /// Sets the column's title in shell output. Scripts rely on it, so it may differ from the title on the screen.
     package func plainTitle(_ title: String) -> Self { with { $0.layout.plainTitle = title } }
 
     package func titled(_ title: String) -> Self { with { $0.title = title } }

@@ -60,7 +60,7 @@ extension BindingInfo {
 }
 
 extension ChangeOrder.Words {
-    /// `meaning` replaces the verb wherever the noun follows it, because nobody says "bind the binding".
+    /// - Parameter meaning: The verb to use in front of "binding", such as "add" for "bind".
     fileprivate static func binding(_ binding: BindingInfo, verb: String, inProgress: String, meaning: String) -> Self {
         var words = Self(verb: verb, inProgress: inProgress, noun: "binding", title: binding.title)
         words.question = "\(meaning.capitalizedFirst) binding?"

@@ -457,7 +457,8 @@ extension Gap.Queues {
 extension QueueFacts {
     fileprivate var mayExpireBeforeUnknownTime: Bool {
         guard latest.scheduled > 0, longestDelay == nil else { return false }
-        return rules.messageTTL != nil || (rules.expires != nil && !hasConsumers)
+        let mayQueueExpire = rules.expires != nil && !hasConsumers
+        return rules.messageTTL != nil || mayQueueExpire
     }
 
     /// Whether its messages may be stuck, but only a longer observation can show that.

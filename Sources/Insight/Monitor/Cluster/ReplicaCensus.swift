@@ -78,7 +78,8 @@ package struct ReplicaCensus: Sendable {
         let broker = try await endpoint.capabilities()
         let autoDeleteQueues = queues.filter(\.mayLoseMessagesWithConsumer)
         let hasDeadLetters = queues.contains { QueueRules($0, on: broker.traits).deadLetterExchange != nil }
-        guard !autoDeleteQueues.isEmpty || (hasDeadLetters && !targets.isEmpty) else { return }
+        let mayHaveInflows = hasDeadLetters && !targets.isEmpty
+        guard mayHaveInflows || !autoDeleteQueues.isEmpty else { return }
         let routing = RoutingTable(
             queues: queues.map(\.id), exchanges: try await endpoint.everyExchange(vhost: nil),
             bindings: try await endpoint.bindings(.all(vhost: nil)), policies: PolicyIndex([], on: broker))

@@ -96,8 +96,9 @@ package struct StopCheck: Hashable, Sendable {
         let inflows = (census.value?.inflows ?? []).filter { !$0.sources.allSatisfy(impact.unavailable.contains) }
         let countsBytes = state.capabilities?.has(.countsPersistentBytes) != false
         // RabbitMQ 4 reports the persistent bytes only to the census, which asks for them.
-        let measurableQueues = stoppedQueues.filter {
-            countsBytes && (census.value != nil || $0.messageBytesPersistent != nil)
+        let measurableQueues = stoppedQueues.filter { queue in
+            let wereBytesRequested = census.value != nil || queue.messageBytesPersistent != nil
+            return countsBytes && wereBytesRequested
         }
         let risks =
             Self.deletions(among: remainingQueues, clients) + Self.losses(in: measurableQueues, inflows)

@@ -59,7 +59,8 @@ struct AttentionBox: BoxView {
 
     /// The rows of each of the ``targets``, if the effects are shown.
     private var slotHeights: [Int] {
-        lines.isEmpty ? targets.map { _ in 1 } : lines.map { $0.effects.isEmpty ? entryHeight : 2 * entryHeight }
+        guard !lines.isEmpty else { return targets.map { _ in 1 } }
+        return lines.map { $0.effects.isEmpty ? entryHeight : 2 * entryHeight }
     }
 
     var wantedRows: Int { slotHeights.reduce(endpointErrorLines.count, +) }
