@@ -62,7 +62,7 @@ struct DeadLetterInflow: Sendable {
     }
 
     /// Whether a queue keeps getting messages that no publisher has sent; nil if its samples cannot show that.
-    private static func showsArrivals(_ past: KeptCounters, in queue: QueueInfo, on broker: BrokerTraits) -> Bool? {
+    static func showsArrivals(_ past: KeptCounters, in queue: QueueInfo, on broker: BrokerTraits) -> Bool? {
         let samples = past.balanceSamples
         guard samples.count > 1 else { return queue.messages == 0 ? false : nil }
         let surplus = samples.map { $0.held + $0.left - $0.entered }
