@@ -172,7 +172,9 @@ struct NodeCountsTests {
     // MARK: Cost
 
     /// The times in the first five minutes at which the counters are requested.
-    private func requestTimes(queues: Int, closesChannels: Bool = false, answers: Bool = true) throws -> [Int] {
+    private func requestTimes(queues: Int, closesChannels: Bool = false, drops: Bool = false, answers: Bool = true)
+        throws -> [Int]
+    {
         var watch = Watch()
         var counters = NodeCounters()
         counters.replyTime = 0.25
@@ -180,6 +182,7 @@ struct NodeCountsTests {
         while watch.time < 300 {
             let isRequested = watch.diagnosis.requests.contains(.nodeCounters)
             if isRequested { times.append(watch.time) }
+            if drops { counters.drops = [.expired: watch.time / 100 + 1] }
             try watch.pass(10) {
                 if closesChannels { Self.closeChannels(&$0, publishing: true) }
                 $0.overview["object_totals"] = .object(["queues": .integer(queues)])
@@ -190,9 +193,15 @@ struct NodeCountsTests {
         return times
     }
 
+    @Test("a small broker is asked more often once its nodes drop messages")
+    func smallBroker() throws {
+        // The answer comes one step of 10 s after the request.
+        #expect(try requestTimes(queues: 10).suffix(3) == [210, 240, 270])
+        #expect(try requestTimes(queues: 10, drops: true).suffix(3) == [240, 260, 280])
+    }
+
     @Test("a large broker is asked rarely, and early only if channels close; one without metrics is asked once")
     func cost() throws {
-        #expect(try requestTimes(queues: 10).count == 15)
         #expect(try requestTimes(queues: 5_000) == [70, 180, 290])
         #expect(try requestTimes(queues: 5_000, closesChannels: true) == [10, 30, 140, 250])
         #expect(try requestTimes(queues: 10, answers: false) == [10])

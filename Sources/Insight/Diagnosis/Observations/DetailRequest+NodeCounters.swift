@@ -7,6 +7,9 @@ extension DetailRequest {
     private static let maxObjectsOfSmallBroker = 1_000
     /// The shortest pauses between two readings. The early one gives a default check enough readings for a trend.
     private static let minPauses: (early: Seconds, later: Seconds) = (2.5, 8)
+    /// The pause on a small broker while nothing suggests a loss. A balance takes twice as long to report one, so a
+    /// reading can still rule it out.
+    private static let quietPause: Seconds = 18
     /// On a large broker, the pause is this many times the reply time: during the first readings, while there is a
     /// reason to read the counters, and otherwise.
     private static let costFactors = (early: 10.0, withReason: 40.0, routine: 500.0)
@@ -39,10 +42,21 @@ extension DetailRequest {
         }
         guard let replyTime = record.replyTime else { return askedAt + absentPause }
         let minPause = isEarly ? minPauses.early : minPauses.later
-        if isSmall { return askedAt + minPause }
+        if isSmall {
+            let isQuiet = !isEarly && !hasReason && !hasSignsOfLoss(facts)
+            return askedAt + (isQuiet ? quietPause : minPause)
+        }
         let pauseWithReason = replyTime * (isEarly ? costFactors.early : costFactors.withReason)
         let routinePause = min(replyTime * costFactors.routine, maxRoutinePause)
         return askedAt + max(minPause, pauseWithReason, hasReason ? 0 : routinePause)
+    }
+
+    /// Whether the nodes have lately dropped messages, even on purpose, or channels close as they do after a publish to
+    /// a missing exchange.
+    private static func hasSignsOfLoss(_ facts: Facts) -> Bool {
+        let drops = facts.observed.nodeCounts?.drops ?? [:]
+        let hasDrops = drops.values.contains { $0.change(over: facts.periods.trend) > 0 }
+        return hasDrops || MissingExchange.closesUnusedChannels(facts)
     }
 
     /// Whether publishes have lately reached no exchange, or a problem says that queues lose messages.

@@ -63,7 +63,7 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
 
     /// Whether clients keep opening channels on which the broker counts no work. A client that only declares objects
     /// does that too, so it proves nothing.
-    private static func closesUnusedChannels(_ facts: Facts) -> Bool {
+    static func closesUnusedChannels(_ facts: Facts) -> Bool {
         let record = facts.observed.nodeCountsRecord
         let closed = record.channelsClosed.change(over: facts.periods.recent)
         let uses = max(0, record.channelUses.change(over: facts.periods.recent))
