@@ -247,7 +247,7 @@ final class Facts {
         for connection in connectionsWithLinks.sorted(by: { $0.info.name < $1.info.name }) {
             for history in connection.links.values {
                 guard let name = history.last?.queue, let vhost = connection.info.vhost else { continue }
-                linksByQueue[QueueID(vhost: vhost, name: name), default: []].append((Client(connection.info), history))
+                linksByQueue[QueueID(vhost: vhost, name: name), default: []].append((connection.client, history))
             }
         }
         return linksByQueue
@@ -260,7 +260,7 @@ final class Facts {
             guard let vhost = connection.info.vhost else { continue }
             for history in connection.links.values {
                 let queues = UncountedTraffic.inflow(from: history, in: vhost, self)?.queues ?? []
-                for id in queues { linksByQueue[id, default: []].append((Client(connection.info), history)) }
+                for id in queues { linksByQueue[id, default: []].append((connection.client, history)) }
             }
         }
         return linksByQueue
@@ -279,7 +279,7 @@ final class Facts {
     func client(of details: ChannelDetails?, in vhost: String?) -> Client? {
         guard let details, !details.isUntraceable, let name = details.connectionName ?? details.name else { return nil }
         var client =
-            observed.connections[name].map { Client($0.info) }
+            observed.connections[name]?.client
             ?? Client(connection: name, name: details.clientTitle ?? name, vhost: vhost ?? "", user: details.user)
         // Only AMQP 0-9-1 channels have a number. For other protocols, the client is the whole connection.
         client.channel = details.number == nil ? nil : details.name

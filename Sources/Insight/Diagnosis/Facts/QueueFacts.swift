@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenManagementModel
 import WarrenTopology
 
@@ -20,7 +21,7 @@ package enum QueueRole: String, Sendable, Codable {
 final class QueueFacts {
     /// A consumer with what is known of its channel.
     struct Consumer {
-        let info: ConsumerInfo
+        @Indirect var info: ConsumerInfo
         let client: Client?
         let channel: Timeline<StatsSample>?
 
@@ -105,7 +106,7 @@ final class QueueFacts {
     /// The consumers that get messages and must acknowledge them, without Warren's own.
     lazy var consumers: [Consumer] = {
         let acknowledgingConsumers = (record.consumers ?? []).filter {
-            $0.active != false && $0.ackRequired != false && !$0.consumerTag.hasPrefix("warren.")
+            $0.active != false && $0.ackRequired != false && !$0.isWarrensOwn
         }
         return acknowledgingConsumers.map { info in
             let client = facts.client(of: info.channelDetails, in: id.vhost)
@@ -372,4 +373,8 @@ final class QueueFacts {
         let usesPriorities = record.info?.messagesByPriority?.keys.contains { $0 != Self.defaultPriority } == true
         return rules["max-priority"] != nil || usesPriorities
     }
+}
+
+extension ConsumerInfo {
+    var isWarrensOwn: Bool { consumerTag.hasPrefix("warren.") }
 }

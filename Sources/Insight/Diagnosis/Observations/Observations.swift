@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenManagementModel
 import WarrenTopology
 
@@ -5,7 +6,7 @@ import WarrenTopology
 struct Observations: Sendable {
     /// An object as it was last listed, with its figures over time.
     struct Tracked<Info: Sendable>: Sendable {
-        var info: Info
+        @Indirect var info: Info
         var history = Timeline<StatsSample>()
         /// Whether the broker has been asked for the history that it stores for this object.
         var hasPast = false
@@ -16,7 +17,9 @@ struct Observations: Sendable {
     }
 
     struct Connection: Sendable {
-        var info: ConnectionInfo
+        @Indirect private(set) var info: ConnectionInfo
+        /// Derived from ``info`` once, because the rules need it for each consumer in each evaluation.
+        private(set) var client: Client
         var channels = Timeline<Int>()
         /// The last answer to a request for this connection's channel count, and whether the broker has refused one.
         var counted: (channels: Int, at: Seconds)?
@@ -26,6 +29,16 @@ struct Observations: Sendable {
         /// The connection's AMQP 1.0 links by their IDs, and when they were last requested.
         var links: [[Int]: Timeline<Link>] = [:]
         var askedAt: Seconds?
+
+        init(info: ConnectionInfo) {
+            self.info = info
+            client = Client(info)
+        }
+
+        mutating func record(_ newInfo: ConnectionInfo) {
+            info = newInfo
+            client = Client(newInfo)
+        }
 
         /// A repeated answer does not undo a rise that the list has shown since.
         mutating func record(channelCount count: Int, at now: Seconds) {
@@ -534,7 +547,7 @@ struct Observations: Sendable {
 
     private mutating func record(_ list: [ConnectionInfo], at now: Seconds) {
         Self.replace(&connections, by: list, key: \.name, new: { Connection(info: $0) }) { connection, info in
-            connection.info = info
+            connection.record(info)
             // A recent response for this connection alone may be more up to date than the list.
             let hasNewerCount = now - (connection.counted?.at ?? -.infinity) < Self.maxListAge
             let hasRisen = info.channels.asCount > (connection.channels.last ?? 0)

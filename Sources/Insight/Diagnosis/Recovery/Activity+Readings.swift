@@ -12,10 +12,10 @@ extension Activity {
     static func consumers(of queue: QueueFacts, continuing known: Activity?) -> Activity? {
         let now = queue.record.consumerCounts.end
         if queue.hasApplicationConsumers {
-            let age = queue.consumedFor
-            var activity = known ?? Activity(.consumers, since: age.isFinite ? now - age : now)
+            var activity =
+                known ?? Activity(.consumers, since: queue.consumedFor.isFinite ? now - queue.consumedFor : now)
             activity.observe(at: now)
-            let channels = queue.applicationConsumers.compactMap(\.channelDetails) + queue.readerConnections
+            let channels = queue.applicationChannels + queue.readerConnections
             activity.nodes.formUnion(channels.compactMap(\.node) + queue.homeNodes)
             activity.remember(channels.compactMap { queue.facts.client(of: $0, in: queue.id.vhost) }, queue.facts)
             return activity
@@ -77,11 +77,12 @@ extension QueueFacts {
     /// False if its consumers are Warren's own, or have not been listed yet.
     fileprivate var hasApplicationConsumers: Bool {
         guard readerConnections.isEmpty else { return true }
-        return hasConsumers && (facts.observed.lacksConsumers || !applicationConsumers.isEmpty)
+        return hasConsumers
+            && (facts.observed.lacksConsumers || record.consumers?.contains { !$0.isWarrensOwn } == true)
     }
 
-    fileprivate var applicationConsumers: [ConsumerInfo] {
-        (record.consumers ?? []).filter { !$0.consumerTag.hasPrefix("warren.") }
+    fileprivate var applicationChannels: [ChannelDetails] {
+        (record.consumers ?? []).compactMap { $0.isWarrensOwn ? nil : $0.channelDetails }
     }
 
     /// The connections that read it with the stream protocol.

@@ -22,7 +22,7 @@ struct ChannelLeak: ProblemRule {
         facts.observed.connections.values.compactMap { connection in
             let counts = connection.channels
             guard let count = counts.last, count >= minChannels else { return nil }
-            let client = Client(connection.info)
+            let client = connection.client
             // A leak that has been reported stays open until the count falls, even if it has stopped rising steadily.
             let isStillLeaking = facts.isOpen(kind, client.object) && counts.change(over: facts.periods.trend) >= 0
             let ongoingRate = isStillLeaking ? counts.rate(over: facts.periods.trend) : nil

@@ -27,11 +27,12 @@ struct ConnectionLeak: ProblemRule {
             return hasConsumers || channel.history.map(\.published).change(over: facts.patience) > maxIdlePublishes
         }
         let busyConnections = Set(busyChannels.compactMap(\.info.connectionName))
-        let idleConnections = facts.observed.connections.values.map(\.info).filter { connection in
+        let idleConnections = facts.observed.connections.compactMap { name, connection -> ConnectionInfo? in
             // MQTT and stream clients have no channels, so there is no way to tell whether they are idle.
-            let mayHaveChannels = connection.protocol?.hasSuffix("0-9-1") ?? true
-            return mayHaveChannels && !busyConnections.contains(connection.name)
+            let mayHaveChannels = connection.info.protocol?.hasSuffix("0-9-1") ?? true
+            return mayHaveChannels && !busyConnections.contains(name) ? connection.info : nil
         }
+        guard idleConnections.count >= minConnections else { return [] }
         // Connections that agree in all of these are taken to come from one application.
         let groups = Dictionary(grouping: idleConnections) {
             [$0.vhost, $0.user, $0.peerHost, $0.client.given.map { NamePattern($0)?.text ?? $0 }]

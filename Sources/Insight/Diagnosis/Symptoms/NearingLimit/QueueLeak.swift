@@ -88,7 +88,7 @@ struct QueueLeak: ProblemRule {
     private static func exclusiveOwner(among queues: [QueueFacts], _ facts: Facts) -> Client? {
         for queue in queues {
             if let owner = queue.record.owner, let connection = facts.observed.connections[owner] {
-                return Client(connection.info)
+                return connection.client
             }
         }
         return nil
