@@ -220,16 +220,15 @@ extension EndpointOptions {
     ///
     /// - Parameters:
     ///   - reads: Gets the replies of the first round of requests, if the work will share them.
-    ///   - needsVhosts: Whether that round includes the vhosts.
+    ///   - lists: What that round includes besides.
     func withEndpoint<Value>(
-        sharing reads: SharedReads? = nil, needsVhosts: Bool = false,
+        sharing reads: SharedReads? = nil, with lists: [RemoteEndpoint.EarlyList] = [],
         _ work: (RemoteEndpoint, RemoteTarget) async throws -> Value
     ) async throws -> Value {
         try await withTarget { target in
             let answeringIndex = try await SharedReads.use(reads) {
                 let first = target.endpoints[0]
-                let vhost = target.vhost ?? "/"
-                async let readAhead: Void? = reads == nil ? nil : first.readAhead(in: vhost, withVhosts: needsVhosts)
+                async let readAhead: Void? = reads == nil ? nil : first.readAhead(lists, in: target.vhost)
                 let index = try await RemoteEndpoint.firstOverview(of: target.endpoints).index
                 if index == 0 { await readAhead }
                 return index

@@ -206,7 +206,8 @@ struct QueuesCommand: Subcommand {
             let anyNumberOfQueues = words.count
             let operands = try Operands(words, ["QUEUE"], more: anyNumberOfQueues, at: remote, for: .changing)
             let reads = SharedReads()
-            try await operands.remote.withEndpoint(sharing: reads, needsVhosts: needsVhosts) { endpoint, target in
+            try await operands.remote.withEndpoint(sharing: reads, with: needsVhosts ? [.vhosts] : []) {
+                endpoint, target in
                 let changes = try ShellChanges(
                     at: endpoint, of: target, unlock: unlock, isDryRun: dryRun, sharing: reads)
                 let queues = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }.uniqued()

@@ -113,7 +113,7 @@ extension EndpointOptions {
     ) async throws -> Snapshot {
         try await withTarget { target in
             let defaultDisplay = try DisplayOptions.parse([])
-            var settings = try Self.snapshotSettings(for: target, defaultDisplay)
+            var settings = Self.snapshotSettings(try defaultDisplay.settings(), for: target, defaultDisplay)
             settings.diagnosis.findsQueueUses = findsQueueUses
             let session = ConsoleSession(
                 broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: defaultDisplay)
@@ -128,17 +128,21 @@ extension EndpointOptions {
     /// Reads all queues of the chosen vhost, and only as much else as their columns need.
     func snapshotOfQueues() async throws -> Snapshot {
         let reads = SharedReads()
-        return try await withEndpoint(sharing: reads, needsVhosts: true) { endpoint, target in
-            let settings = try Self.snapshotSettings(for: target, try DisplayOptions.parse([]))
+        // The themes and keys are loaded while the broker answers.
+        let display = try DisplayOptions.parse([])
+        let displaySettings = Task { try display.settings() }
+        return try await withEndpoint(sharing: reads, with: [.vhosts, .queues, .consumers]) { endpoint, target in
+            let settings = Self.snapshotSettings(try await displaySettings.value, for: target, display)
             return try await SharedReads.use(reads) {
                 try await Snapshot.queues(at: endpoint, settings: settings, size: ConsoleSession.snapshotSize)
             }
         }
     }
 
-    private static func snapshotSettings(for target: RemoteTarget, _ display: DisplayOptions) throws -> ConsoleSettings
-    {
-        var settings = try display.settings()
+    private static func snapshotSettings(
+        _ displaySettings: ConsoleSettings, for target: RemoteTarget, _ display: DisplayOptions
+    ) -> ConsoleSettings {
+        var settings = displaySettings
         settings.context = target.context.map(ContextLabel.init)
         settings.diagnosis.isHurried = true
         settings.diagnosis.maxWaits = target.context?.maxWaits ?? []

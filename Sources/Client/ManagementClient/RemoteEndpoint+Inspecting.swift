@@ -108,9 +108,8 @@ extension RemoteEndpoint {
     /// The consumers of a vhost, or of all that the user may see.
     package func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo] {
         if let consumers = await figures()?.consumers(in: vhost) { return consumers }
-        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         let consumers: [ConsumerInfo] = try await getList(
-            "/api/consumers\(scope)", "the list of consumers", tag: "management"
+            Self.path(of: .consumers, in: vhost), "the list of consumers", tag: "management"
         ).items
         return await addingClientNames(to: try await correctingActiveConsumers(consumers))
     }

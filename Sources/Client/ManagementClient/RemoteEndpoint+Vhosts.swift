@@ -4,7 +4,8 @@ extension RemoteEndpoint {
     /// The entries of `/api/vhosts`. While a vhost is being deleted, RabbitMQ 4.3 may list an entry without a name.
     /// Such an entry is left out.
     func listedVhosts<Vhost: Decodable & Sendable>() async throws(EndpointError) -> [Vhost] {
-        let entries: [Entry<Vhost>] = try await get("/api/vhosts", "the list of vhosts", tag: "management")
+        let entries: [Entry<Vhost>] = try await get(
+            Self.path(of: .vhosts, in: nil), "the list of vhosts", tag: "management")
         return entries.compactMap(\.vhost)
     }
 }

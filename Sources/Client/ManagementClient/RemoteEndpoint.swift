@@ -94,13 +94,32 @@ package final class RemoteEndpoint: Inspecting, Administering {
         return capabilities
     }
 
-    /// Sends at once the requests that any work in a vhost begins with. That saves their round trips for work that shares
-    /// these reads (`SharedReads`), and leaves their errors to it.
-    package func readAhead(in vhost: String, withVhosts: Bool) async {
+    /// A list that can be requested before it is known what kind of broker answers.
+    package enum EarlyList: Sendable { case vhosts, queues, consumers }
+
+    /// Sends at once the requests that any work begins with, and those for `lists`. That saves their round trips for work
+    /// that shares these reads (`SharedReads`), and leaves their errors to it.
+    ///
+    /// - Parameter vhost: Nil lists the objects of all vhosts, and prepares for changes in the default one.
+    package func readAhead(_ lists: [EarlyList], in vhost: String?) async {
         async let login = try? user()
-        async let vhosts: [VhostInfo]? = withVhosts ? try? listedVhosts() : nil
-        if vhost.contains("/") { _ = try? await hasDecodingProxy() }
-        _ = await (login, vhosts)
+        async let replies = lists.mapAtOnce { list throws(EndpointError) in
+            try await self.send(
+                HTTPTransport.Request(
+                    method: .GET, path: Self.path(of: list, in: vhost), resource: "the list of \(list)"))
+        }
+        if (vhost ?? "/").contains("/") { _ = try? await hasDecodingProxy() }
+        _ = await (login, replies)
+    }
+
+    /// The path of a list, or of its first page.
+    static func path(of list: EarlyList, in vhost: String?) -> String {
+        switch list {
+        case .vhosts: "/api/vhosts"
+        case .queues:
+            QueuePageRequest(pageSize: EndpointCapabilities.largestPage, vhost: vhost, withStatistics: true).path
+        case .consumers: "/api/consumers" + (vhost.map { "/" + $0.percentEncoded } ?? "")
+        }
     }
 
     /// Returns as soon as the broker has accepted the login, and otherwise throws as ``capabilities()`` does.

@@ -27,7 +27,7 @@ extension Snapshot {
                 _ = state.update(.news([.storeSummary(of: name, result)]), at: .now - start)
             }
         }
-        return Snapshot(state: state, text: contextsText(state, columns: size.columns))
+        return Snapshot(state: state, replacementText: contextsText(state, columns: size.columns))
     }
 
     /// The table of contexts, followed by their problems. The header is left out, because it is about one broker.

@@ -14,8 +14,11 @@ package struct Snapshot: Sendable {
     package static let defaultTimeout = Duration.seconds(15)
 
     let state: ConsoleState
+    /// What is printed in place of the screen, if anything.
+    var replacementText: String?
+
     /// The panel as text, without trailing spaces.
-    package let text: String
+    package var text: String { replacementText ?? state.render().text }
 
     /// The state of the broker when the snapshot was taken.
     package var monitor: MonitorState { state.monitor }
@@ -60,7 +63,7 @@ package struct Snapshot: Sendable {
         if let error = state.queues.filterError { throw InvalidFilter(description: error) }
         let queues = state.queues.rows.compactMap(\.queue)
         state.monitor.queues = state.monitor.queues.map { _ in Page(whole: queues) }
-        return Snapshot(state: state, text: state.render().text)
+        return Snapshot(state: state)
     }
 
     package struct InvalidFilter: Error, CustomStringConvertible {
@@ -101,7 +104,7 @@ package struct Snapshot: Sendable {
         default: break
         }
         state.updateList(of: state.panel)
-        return Snapshot(state: state, text: text)
+        return Snapshot(state: state)
     }
 
     /// Returns the sample with the items of all its pages, which `read` fetches by page number. A sample that is
@@ -180,7 +183,7 @@ package struct Snapshot: Sendable {
 }
 
 extension Snapshot {
-    /// The Queues panel with all its rows, read in three rounds of requests. It shows only the problems of queues that
+    /// The Queues panel with all its rows, read with few requests. It shows only the problems of queues that
     /// need no clients' figures.
     package static func queues(at endpoint: any Inspecting, settings: ConsoleSettings, size: Size)
         async throws(EndpointError) -> Snapshot
@@ -194,6 +197,6 @@ extension Snapshot {
         var state = ConsoleState(settings: settings, monitor: monitor, size: size, panel: panel)
         state.isSnapshot = true
         if panel == .events { state.restore(settings.earlierEvents()) }
-        self.init(state: state, text: state.render().text)
+        self.init(state: state)
     }
 }
