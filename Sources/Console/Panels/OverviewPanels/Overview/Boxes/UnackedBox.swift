@@ -44,13 +44,18 @@ struct UnackedBox: BoxView {
 
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { rows(size, from: chartRows(size), selected: selected) }
 
-    /// If the prefetch limits are unknown, the border's note says why. Otherwise it counts the queues that do not fit.
+    /// If the prefetch limits are unknown, the border's note says why. Otherwise it explains a figure such as "10/10",
+    /// and counts the queues that do not fit.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let whyConsumersAreUnknown = state.monitor.wiring.value?.consumersGap
         let more = queues.count > slots.count ? "\((queues.count - slots.count).grouped) more" : nil
         let minColumnsForLongNote = 34
         let reason = whyConsumersAreUnknown.map { size.columns < minColumnsForLongNote ? $0 : "no prefetch: \($0)" }
-        return TitledBox("Unacked", count: total, note: reason ?? more)
+        let showsPrefetch = queues.contains { queue in queue.prefetch != nil && slots.contains { $0.ref.id == queue.id }
+        }
+        let notes = [showsPrefetch ? "held/prefetch" : nil, more].compactMap { $0 }
+        return TitledBox(
+            "Unacked", count: total, note: reason ?? (notes.isEmpty ? nil : notes.joined(separator: " · ")))
     }
 
     /// Draws the chart of the broker's unacked messages if there is room, and the queues below it.
