@@ -59,6 +59,8 @@ package protocol Panel: Sendable {
 
     /// The object that actions apply to.
     static func target(_ state: any PanelContext) -> ObjectRef?
+    /// Whether the ``target(_:)`` is only the row that happens to be first, and so may change with each refresh.
+    static func hasDefaultTarget(_ state: any PanelContext) -> Bool
     /// Says what the ``target(_:)`` is if the selected row shows more than that; nil if the row is the target.
     static func targetNote(_ state: any PanelContext) -> String?
     /// Why an action cannot be applied to the selection; nil if it can. By default, an action that needs a selection is
@@ -92,6 +94,7 @@ extension Panel {
     package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {}
     package static func clients(_ state: any PanelContext) -> [Client] { [] }
     package static func target(_ state: any PanelContext) -> ObjectRef? { state.list.target }
+    package static func hasDefaultTarget(_ state: any PanelContext) -> Bool { false }
     package static func targetNote(_ state: any PanelContext) -> String? { nil }
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? { nil }
     package static func refusal(of action: Action, _ state: any PanelContext) -> String? {

@@ -172,6 +172,10 @@ package struct OverviewPanel: BackgroundPanel {
 
     package static func target(_ state: any PanelContext) -> ObjectRef? { selection(state).flatMap(state.object) }
 
+    package static func hasDefaultTarget(_ state: any PanelContext) -> Bool {
+        state[Self.self].chosenRows[focus(state)] == nil
+    }
+
     package static func targetNote(_ state: any PanelContext) -> String? {
         guard focus(state) == .queues, let id = selection(state)?.id else { return nil }
         let row = state[Self.self].dashboard.queues.first { $0.id == id }

@@ -28,8 +28,8 @@ extension PanelContext {
     }
 
     /// The selected queue or stream. It is requested individually, because the list of queues does not include
-    /// consumers.
-    var queueToRead: QueueID? { targetQueue ?? targetStream }
+    /// consumers. Nil until the user has chosen a row of the overview, whose first row keeps changing.
+    var queueToRead: QueueID? { panelType.hasDefaultTarget(self) ? nil : targetQueue ?? targetStream }
 
     /// The queues that the Queues panel shows: the open queue, or else the visible rows.
     package var queuesOnScreen: [QueueID] {
