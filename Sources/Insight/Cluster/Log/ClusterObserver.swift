@@ -175,7 +175,8 @@ package struct ClusterObserver: Sendable {
         for node in cluster.nodes {
             if node.isServing { servedUntil[node.name] = lastSeen[node.name]?.at }
             apply(
-                unknownAssessment(since: since, "is not observed: no node answers"), to: node, skipsEventIfRunning: true
+                unknownAssessment(since: since, "cannot be observed while no node answers"), to: node,
+                skipsEventIfRunning: true
             )
         }
         updateQueues()
