@@ -229,6 +229,21 @@ def test_every_action_that_changes_a_broker_has_a_case():
     assert actions == {case.action for case in CASES.values()} | set(NOT_ON_RABBITMQ_4_3)
 
 
+def has_statistics(shop):
+    """Whether the broker reports the messages, the worker and the publisher.
+
+    Without a count, a dialog asks for the name instead of "y". And it asks again if a figure appears while it is open.
+    """
+    place = shop.place
+    queues = place.api("GET", "queues")
+    if not all("messages" in queue for queue in queues):
+        return False
+    work = place.api("GET", "queues", "/work")
+    publishes = place.api("GET", "exchanges", "/shop").get("message_stats", {}).get("publish_in_details", {})
+    has_backlog = work["messages"] > 0 or shop.auto_ack
+    return work["consumer_details"] and has_backlog and publishes.get("rate", 0) > 0
+
+
 def act(case, shop):
     """Presses the keys, waits until the action log has every result, and returns what the dialogs said."""
     place, said = shop.place, []
@@ -277,8 +292,7 @@ def test_a_dialog_says_what_happens_to_the_messages(name, release, rabbitmq, new
     case.prepare(shop)
     with Worker(shop.uri, "work", seconds=0.5, auto_ack=shop.auto_ack) as worker:
         with Publisher(shop.uri, "shop", "order.live", pause=0.5) as publisher:
-            # Without a count, a dialog asks for the name instead of "y".
-            eventually(lambda: all("messages" in queue for queue in shop.place.api("GET", "queues")), "the statistics")
+            eventually(lambda: has_statistics(shop), "the statistics")
             said = act(case, shop)
             # The clients go on for a while, so that a late effect shows.
             time.sleep(3)
