@@ -97,6 +97,26 @@ import WarrenReports
         #expect(line.delivery == .waiting)
     }
 
+    @Test("a pause begins with the first publishes, although a new leader reports their depth two steps later")
+    func lateDepth() {
+        let failure = ClusterTimeline.Event(at: 25_000, kind: .nodeDown, node: "b", state: .down)
+        let nodes = [ClusterTimeline.Node(name: "a", state: .running), .init(name: "b", state: .down)]
+        var log = ClusterLog()
+        log.merge(ClusterTimeline(now: 70_000, wallClock: 0, nodes: nodes, events: [failure]))
+        // Seen on RabbitMQ 4.3.6, with one value for every 5 s from the 15th second on.
+        let published = [4.6, 4.8, 0.2, 0, 4.6, 4.8, 4.6, 4.8, 4.6, 4.8, 4.8]
+        let delivered = [4.8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2.4]
+        let depths = [0, 0, 0, 0, 0, 0, 47, 71, 94, 118, 142]
+        var flow = QueueFlow(id: id("shipping"))
+        for index in depths.indices {
+            flow.samples[3 + index] = QueueFlow.Sample(
+                published: published[index], delivered: delivered[index], finished: delivered[index],
+                depth: depths[index])
+        }
+        log.flows = [flow]
+        #expect(log.deliveryPauses(of: flow.id).map { $0.from...$0.until } == [35_000...65_000])
+    }
+
     /// The line of a queue whose samples count nothing, for the last two minutes. The node "b" is down for the last one.
     private func uncountedLine(depth: (_ stepsSinceFailure: Int) -> Int, traffic: (Int) -> UncountedTraffic) -> FlowLine
     {

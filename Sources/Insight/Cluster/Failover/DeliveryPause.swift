@@ -79,6 +79,8 @@ extension ClusterLog {
 
 extension QueueFlow {
     private static let maxFalseStartSteps = 2
+    /// The depth is reported a step later than the publishes, and after an election two (seen on RabbitMQ 4.3.6).
+    private static let maxDepthLagSteps = 2
 
     /// The runs of samples with messages but without deliveries, oldest first.
     ///
@@ -96,8 +98,7 @@ extension QueueFlow {
             guard !sample.isMoving else { return !isFalseStart(index, sample) }
             // If deliveries are not counted, only a backlog that grows shows a pause.
             guard sample.isConclusive else { return sample.depth <= samples[index - 1]?.depth ?? sample.depth }
-            // The depth is reported about a step later than the publishes.
-            let fills = sample.published > 0 && samples[index + 1]?.depth ?? 0 > 0
+            let fills = sample.published > 0 && showsDepthSoon(after: index)
             return sample.depth <= 0 && !fills
         }
         return runs.filter { expectsDeliveries(atDepths: $0.map(\.value.depth)) }.map { run in
@@ -109,6 +110,12 @@ extension QueueFlow {
                 from: from, until: until, unobserved: (seenOverAt ?? until) - from - length, length: length,
                 isOver: seenOverAt != nil)
         }
+    }
+
+    /// Whether the messages that were published in a step turn up as a backlog before any of them is delivered.
+    private func showsDepthSoon(after index: Int) -> Bool {
+        let following = (1...Self.maxDepthLagSteps).compactMap { samples[index + $0] }
+        return following.first { $0.depth > 0 || $0.isMoving }?.depth ?? 0 > 0
     }
 
     /// Whether counters that stand still mean a pause. If they have never moved, they may have been lost with a node,
