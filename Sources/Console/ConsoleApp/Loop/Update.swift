@@ -108,8 +108,11 @@ extension ConsoleState {
         if restEndsAt > now { return min(regularTick, restEndsAt) }
         guard isCalm, let sampledAt = freshness.sampledAt else { return regularTick }
         // No timer is running, so nothing changes until the data is old enough for the header to show its age.
-        let outdatedAt = max(regularTick, sampledAt + Header.oldAge)
-        return showsSeconds ? min(outdatedAt, now + Self.secondsTick) : outdatedAt
+        let outdatedAt = sampledAt + Header.oldAge
+        let nextSecond = now + Self.secondsTick
+        let ageChangesAt = showsSeconds || outdatedAt <= now ? nextSecond : outdatedAt
+        let bellRingsAt = bell?.dueTime(refresh: liveMonitor.overview.interval) ?? ageChangesAt
+        return max(regularTick, min(ageChangesAt, bellRingsAt))
     }
 
     /// Whether the panel may show an age that changes every second. Such ages appear in a detail view, on a broker with
@@ -133,8 +136,7 @@ extension ConsoleState {
         if panelChangesBetweenPolls { return false }
         guard monitor.cluster.nodes.allSatisfy(\.isServing), !hasWork else { return false }
         let isUnlockRunningOut = writeGuard.lock.openFor(at: now) != nil
-        let hasUnreportedProblems = bell?.hasWaiting ?? false
-        return !isUnlockRunningOut && !hasUnreportedProblems
+        return !isUnlockRunningOut
     }
 
     /// Whether background work is running, or a change with an unknown result is being checked. If so, this broker

@@ -76,9 +76,6 @@ struct Bell: Sendable {
     /// Lets a problem of the broker on the screen be reported again as soon as it returns.
     mutating func forget(_ key: Problem.Key) { sources[nil]?.known[key] = nil }
 
-    /// Whether there are new problems that have not been reported yet.
-    var hasWaiting: Bool { appeared != nil }
-
     /// Whether a reported problem still existed when its broker was last observed.
     func isPresent(_ call: Call) -> Bool {
         guard let source = sources[call.context] else { return false }
@@ -126,19 +123,19 @@ struct Bell: Sendable {
         if hasOtherContexts { sources = sources.filter { $0.key == nil } }
     }
 
-    /// Whether new problems have been collected for long enough, and the last notification is not too recent.
-    private func isNotificationDue(at now: Duration, refresh: Duration) -> Bool {
-        guard let (firstAppearedAt, lastAppearedAt) = appeared else { return false }
-        if let notifiedAt, now - notifiedAt < Self.minGap { return false }
-        let hasSettled = now - lastAppearedAt > refresh + Self.refreshMargin
-        let hasWaitedTooLong = now - firstAppearedAt >= Self.maxWait
-        return hasSettled || hasWaitedTooLong
+    /// When the new problems will have been collected for long enough, and the last notification will no longer be too
+    /// recent; nil if there are none. `refresh` is the time between two samples.
+    func dueTime(refresh: Duration) -> Duration? {
+        guard let (firstAppearedAt, lastAppearedAt) = appeared else { return nil }
+        let settledAt = lastAppearedAt + refresh + Self.refreshMargin
+        let collectedAt = min(settledAt, firstAppearedAt + Self.maxWait)
+        return notifiedAt.map { max(collectedAt, $0 + Self.minGap) } ?? collectedAt
     }
 
     /// Returns the problems to report now, the worst first, and records them as reported. `refresh` is the time between
     /// two samples.
     mutating func removeDue(at now: Duration, refresh: Duration) -> [Call] {
-        guard isNotificationDue(at: now, refresh: refresh) else { return [] }
+        guard let dueAt = dueTime(refresh: refresh), dueAt <= now else { return [] }
         let sourcesByName = sources.sorted { ($0.key ?? "") < ($1.key ?? "") }
         let calls = sourcesByName.flatMap { context, source in
             source.waiting.map { Call(context: context, line: $0) }

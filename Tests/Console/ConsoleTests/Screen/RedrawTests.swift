@@ -20,7 +20,7 @@ import WarrenTerminal
         #expect(state.nextTick == .seconds(70))
         _ = state.update(.tick, at: .seconds(70))
         #expect(state.render().text.contains("live, 10s old"))
-        #expect(state.nextTick == .seconds(70) + ConsoleState.ageStep)
+        #expect(state.nextTick == .milliseconds(71_100))
     }
 
     @Test("the age of a problem goes on between two answers for as long as it is written in seconds")
