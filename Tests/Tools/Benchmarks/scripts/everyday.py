@@ -11,7 +11,7 @@ import argparse, contextlib, os, pathlib, statistics, subprocess, tempfile, time
 from console import cpu
 from light import WARM_UP, drain, open_terminal, row
 
-from brokers import RabbitMQ, tethered
+from brokers import RabbitMQ, api, tethered
 from link import Link
 from test_situations import applications
 
@@ -47,7 +47,8 @@ def until_dialog(warren, url):
 def commands(port, options):
     with Link(port, delay=DELAY) as link:
         def delete_queue():
-            subprocess.run([options.warren, "queues", "delete", f"http://127.0.0.1:{port}", QUEUE, "--vhost", VHOST, "--yes"], capture_output=True)
+            status, answer = api("DELETE", f"http://127.0.0.1:{port}/api/queues/{VHOST}/{QUEUE}")
+            assert status in (204, 404), answer
 
         for title, (words, their_words) in COMMANDS.items():
             programs = [[build, *(link.url if word == "URL" else word for word in words), "--vhost", VHOST] for build in options.builds]
