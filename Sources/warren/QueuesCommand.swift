@@ -206,7 +206,9 @@ struct QueuesCommand: Subcommand {
             let anyNumberOfQueues = words.count
             let operands = try Operands(words, ["QUEUE"], more: anyNumberOfQueues, at: remote, for: .changing)
             let reads = SharedReads()
-            try await operands.remote.withEndpoint(sharing: reads, with: needsVhosts ? [.vhosts] : []) {
+            try await operands.remote.withEndpoint(
+                sharing: reads, with: needsVhosts ? [.vhosts, .defaultExchanges] : []
+            ) {
                 endpoint, target in
                 let changes = try ShellChanges(
                     at: endpoint, of: target, unlock: unlock, isDryRun: dryRun, sharing: reads)

@@ -163,13 +163,17 @@ extension RemoteEndpoint {
         var closedNames = Set(names.map(\.exact))
         let pageSize = EndpointCapabilities.largestPage
         for number in 1...(names.count / pageSize + 1) {
-            // The name filter is the regular expression `^$`, which matches only the default exchange's empty name.
-            let path = "/api/exchanges?page=\(number)&page_size=\(pageSize)&name=%5E%24&use_regex=true"
+            let path = Self.pathOfDefaultExchanges(page: number)
             let page: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
             closedNames.subtract(page.items.map(\.vhost.exact))
             if number >= page.pageCount { break }
         }
         return closedNames
+    }
+
+    /// The name filter is the regular expression `^$`, which matches only the default exchange's empty name.
+    static func pathOfDefaultExchanges(page: Int) -> String {
+        "/api/exchanges?page=\(page)&page_size=\(EndpointCapabilities.largestPage)&name=%5E%24&use_regex=true"
     }
 
     /// A whole list in one request; nil if the broker's pages are the cheaper way.

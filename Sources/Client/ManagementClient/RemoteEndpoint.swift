@@ -95,7 +95,11 @@ package final class RemoteEndpoint: Inspecting, Administering {
     }
 
     /// A list that can be requested before it is known what kind of broker answers.
-    package enum EarlyList: Sendable { case vhosts, queues, consumers }
+    package enum EarlyList: Sendable {
+        case vhosts, queues, consumers
+        /// They show the vhosts in which the user has a permission.
+        case defaultExchanges
+    }
 
     /// Sends at once the requests that any work begins with, and those for `lists`. That saves their round trips for work
     /// that shares these reads (`SharedReads`), and leaves their errors to it.
@@ -106,7 +110,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         async let replies = lists.mapAtOnce { list throws(EndpointError) in
             try await self.send(
                 HTTPTransport.Request(
-                    method: .GET, path: Self.path(of: list, in: vhost), resource: "the list of \(list)"))
+                    method: .GET, path: Self.path(of: list, in: vhost), resource: "a list"))
         }
         if (vhost ?? "/").contains("/") { _ = try? await hasDecodingProxy() }
         _ = await (login, replies)
@@ -116,6 +120,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     static func path(of list: EarlyList, in vhost: String?) -> String {
         switch list {
         case .vhosts: "/api/vhosts"
+        case .defaultExchanges: pathOfDefaultExchanges(page: 1)
         case .queues:
             QueuePageRequest(pageSize: EndpointCapabilities.largestPage, vhost: vhost, withStatistics: true).path
         case .consumers: "/api/consumers" + (vhost.map { "/" + $0.percentEncoded } ?? "")
