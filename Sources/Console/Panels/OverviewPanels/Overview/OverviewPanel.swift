@@ -173,7 +173,7 @@ package struct OverviewPanel: BackgroundPanel {
     package static func target(_ state: any PanelContext) -> ObjectRef? { selection(state).flatMap(state.object) }
 
     package static func hasDefaultTarget(_ state: any PanelContext) -> Bool {
-        state[Self.self].chosenRows[focus(state)] == nil
+        state[Self.self].chosenRows[focus(state)] != selection(state)
     }
 
     package static func targetNote(_ state: any PanelContext) -> String? {

@@ -28,8 +28,13 @@ extension PanelContext {
     }
 
     /// The selected queue or stream. It is requested individually, because the list of queues does not include
-    /// consumers. Nil until the user has chosen a row of the overview, whose first row keeps changing.
-    var queueToRead: QueueID? { panelType.hasDefaultTarget(self) ? nil : targetQueue ?? targetStream }
+    /// consumers. The overview's first row keeps changing, so it is left out if the list has all that its actions check.
+    var queueToRead: QueueID? {
+        guard let id = targetQueue ?? targetStream else { return nil }
+        guard panelType.hasDefaultTarget(self) else { return id }
+        let isListedInFull = queues.loaded.contains { $0.ref.id == id } && !monitor.hasOnlyCounts(of: id)
+        return isListedInFull ? nil : id
+    }
 
     /// The queues that the Queues panel shows: the open queue, or else the visible rows.
     package var queuesOnScreen: [QueueID] {

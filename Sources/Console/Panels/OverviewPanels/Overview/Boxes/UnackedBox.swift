@@ -51,8 +51,8 @@ struct UnackedBox: BoxView {
         let more = queues.count > slots.count ? "\((queues.count - slots.count).grouped) more" : nil
         let minColumnsForLongNote = 34
         let reason = whyConsumersAreUnknown.map { size.columns < minColumnsForLongNote ? $0 : "no prefetch: \($0)" }
-        let showsPrefetch = queues.contains { queue in queue.prefetch != nil && slots.contains { $0.ref.id == queue.id }
-        }
+        let shownIDs = slots.map(\.ref.id)
+        let showsPrefetch = queues.contains { $0.prefetch != nil && shownIDs.contains($0.id) }
         let notes = [showsPrefetch ? "held/prefetch" : nil, more].compactMap { $0 }
         return TitledBox(
             "Unacked", count: total, note: reason ?? (notes.isEmpty ? nil : notes.joined(separator: " · ")))
