@@ -1,4 +1,5 @@
 import WarrenManagementModel
+import WarrenTopology
 
 /// Decides how often the nodes' own counters are read. RabbitMQ visits every queue, connection and channel to report
 /// them, which takes it 0.11 s for 5,000 queues.
@@ -7,8 +8,7 @@ extension DetailRequest {
     private static let maxObjectsOfSmallBroker = 1_000
     /// The shortest pauses between two readings. The early one gives a default check enough readings for a trend.
     private static let minPauses: (early: Seconds, later: Seconds) = (2.5, 8)
-    /// The pause on a small broker while nothing suggests a loss. A balance takes twice as long to report one, so a
-    /// reading can still rule it out.
+    /// The pause on a small broker while nothing suggests a loss.
     private static let quietPause: Seconds = 18
     /// On a large broker, the pause is this many times the reply time: during the first readings, while there is a
     /// reason to read the counters, and otherwise.
@@ -52,11 +52,12 @@ extension DetailRequest {
     }
 
     /// Whether the nodes have lately dropped messages, even on purpose, or channels close as they do after a publish to
-    /// a missing exchange.
+    /// a missing exchange, or a queue's sum begins to come out short. The counters may then rule out a loss.
     private static func hasSignsOfLoss(_ facts: Facts) -> Bool {
         let drops = facts.observed.nodeCounts?.drops ?? [:]
         let hasDrops = drops.values.contains { $0.change(over: facts.periods.trend) > 0 }
-        return hasDrops || MissingExchange.closesUnusedChannels(facts)
+        let missesMessages = facts.queues.contains { $0.departures?.missing ?? 0 > Balance.tolerance }
+        return hasDrops || missesMessages || MissingExchange.closesUnusedChannels(facts)
     }
 
     /// Whether publishes have lately reached no exchange, or a problem says that queues lose messages.
