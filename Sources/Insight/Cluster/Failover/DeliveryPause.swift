@@ -112,10 +112,12 @@ extension QueueFlow {
         }
     }
 
-    /// Whether the messages that were published in a step turn up as a backlog before any of them is delivered.
+    /// Whether the messages that were published in a step turn up as a backlog in the next one, or later with no
+    /// delivery until then.
     private func showsDepthSoon(after index: Int) -> Bool {
+        if samples[index + 1]?.depth ?? 0 > 0 { return true }
         let following = (1...Self.maxDepthLagSteps).compactMap { samples[index + $0] }
-        return following.first { $0.depth > 0 || $0.isMoving }?.depth ?? 0 > 0
+        return following.prefix { !$0.isMoving }.contains { $0.depth > 0 }
     }
 
     /// Whether counters that stand still mean a pause. If they have never moved, they may have been lost with a node,
