@@ -39,6 +39,16 @@ import WarrenTestSupport
         try await body(transport, server)
     }
 
+    /// Occupies every connection for reads with a request for `/hang`, so that the next read must wait.
+    private func occupyConnections(
+        of transport: HTTPTransport, _ server: ScriptedServer
+    ) async throws -> [Task<String, any Error>] {
+        let count = transport.limits.connections
+        let calls = (0..<count).map { _ in Task { try await transport.text("/hang") } }
+        try await eventually("a request on each connection") { server.requests.count == count ? true : nil }
+        return calls
+    }
+
     @Test("requests that follow each other use one connection")
     func reuse() async throws {
         try await withTransport({ .json($0.line) }) { transport, server throws in
@@ -212,29 +222,28 @@ import WarrenTestSupport
         var limits = Self.patient
         limits.connectTimeout = .seconds(2)
         try await withTransport(limits: limits, { $0.line == "GET /hang" ? .hang : .json("ok") }) { transport, server in
-            let running = (0..<2).map { _ in Task { try await transport.text("/hang") } }
-            try await eventually("two requests") { server.requests.count == 2 ? true : nil }
+            let running = try await occupyConnections(of: transport, server)
             let waiting = Task { try await transport.text("/waits") }
             // Time is the subject here.
             try await Task.sleep(for: limits.connectTimeout * 2.5)
+            #expect(server.requests.count == running.count)
             running[0].cancel()
             #expect(try await waiting.value == "ok")
-            #expect(server.requests.count == 3)
+            #expect(server.requests.count == running.count + 1)
         }
     }
 
     @Test("a cancelled request closes its connection and leaves its place to the next; one that waits is never sent")
     func cancellation() async throws {
         try await withTransport({ $0.line == "GET /hang" ? .hang : .json("ok") }) { transport, server in
-            let running = (0..<2).map { _ in Task { try await transport.text("/hang") } }
-            try await eventually("two requests") { server.requests.count == 2 ? true : nil }
+            let running = try await occupyConnections(of: transport, server)
             for call in [Task { try await transport.text("/waits") }] + running {
                 call.cancel()
                 await #expect(throws: EndpointError.cancelled) { try await call.value }
             }
-            try await eventually("both connections to close") { server.openConnectionCount == 0 ? true : nil }
+            try await eventually("the connections to close") { server.openConnectionCount == 0 ? true : nil }
             #expect(try await transport.text("/next") == "ok")
-            #expect(server.requests.map(\.line) == ["GET /hang", "GET /hang", "GET /next"])
+            #expect(server.requests.map(\.line) == running.map { _ in "GET /hang" } + ["GET /next"])
         }
     }
 
