@@ -77,8 +77,10 @@ extension QueueFacts {
     /// False if its consumers are Warren's own, or have not been listed yet.
     fileprivate var hasApplicationConsumers: Bool {
         guard readerConnections.isEmpty else { return true }
-        return hasConsumers
-            && (facts.observed.lacksConsumers || record.consumers?.contains { !$0.isWarrensOwn } == true)
+        guard hasConsumers else { return false }
+        // Consumers that cannot be listed count as an application's.
+        if facts.observed.lacksConsumers { return true }
+        return (record.consumers ?? []).contains { !$0.isWarrensOwn }
     }
 
     fileprivate var applicationChannels: [ChannelDetails] {
