@@ -68,22 +68,25 @@ extension BlastRadius {
             vhost.info.isClosed ? nil : try await source.queues(inVhost: name)
         let queueCount = queues?.count ?? definitions.queues?.count ?? 0
         let exchangeCount = (definitions.exchanges ?? []).count { !$0.isReserved }
-        let settingCount = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)
+        let hasSettings = !(definitions.policies ?? []).isEmpty || !(definitions.parameters ?? []).isEmpty
         let users = (vhost.permissions ?? []).map(\.user)
         // The vhost's own total is the older figure.
         let counts = queues?.compactMap(\.messages) ?? []
         let messages = counts.count == queueCount ? counts.saturatedSum : vhost.info.messages
         let messagesText = messages.map { $0.counting("message") } ?? "an unknown number of messages"
-        let exchangesText = exchangeCount.counting("exchange")
+        let otherLosses = [
+            exchangeCount == 0 ? nil : exchangeCount.counting("exchange"),
+            hasSettings ? "its policies, limits and parameters" : nil,
+            users.isEmpty ? nil : "the permissions of \(Figures.some(users))",
+        ].compactMap { $0 }
         var radius = BlastRadius(lostMessages: messages, needsTypedName: true) { age in
             [
                 "\(queueCount.counting("queue")) with \(messagesText) "
                     + "will be deleted (\(age)).",
                 "\(connectionCount.counting("connection")) will be closed.",
-                "Also deleted: \(exchangesText), its policies, limits and parameters (\(settingCount))"
-                    + (users.isEmpty ? "." : ", and the permissions of \(Figures.some(users))."),
+                otherLosses.isEmpty ? nil : "Also deleted: \(otherLosses.joined(separator: "; ")).",
                 "This cannot be undone.",
-            ]
+            ].compactMap { $0 }
         }
         radius.ownConsequences[.deletedQueues] = .init(objects: Set(queues?.map(\.name) ?? []))
         return radius
