@@ -220,6 +220,17 @@ struct DashboardTests {
         #expect(OverviewPanel.layout(state, focus: .queues).areas.mapValues(\.rows) == before.mapValues(\.rows))
     }
 
+    @Test("the first row of the queues costs no request of its own, but a row that the user has chosen is read")
+    func readsOnlyChosenQueue() throws {
+        var state = try dashboard(120, 40)
+        state[OverviewPanel.self].select(nil, in: .queues)
+        let first = try #require(OverviewPanel.selection(state))
+        #expect(state.targetQueue == first.id && state.queueToRead == nil)
+        _ = state.press(["j"])
+        let chosen = try #require(OverviewPanel.selection(state))
+        #expect(chosen != first && state.queueToRead == chosen.id)
+    }
+
     @Test("a filter hides no problem")
     func filtered() throws {
         var state = try dashboard()
