@@ -132,6 +132,7 @@ final class QueueSource: MoveSource {
         while usesGet, run.acceptsMoreMessages, canSendGet(for: run) {
             state.value.gets.sent += 1
             state.value.gets.open += 1
+            safety.settlements.recordEndedConsumers(1)
             channel.ask(BasicGet(queue: order.from.name)) { [self] reply in
                 // After `basic.get-ok`, the message goes to `onDelivery`, which counts the request as answered.
                 if case .success(.basicGetOK) = reply { return }
@@ -219,6 +220,7 @@ final class QueueSource: MoveSource {
             return
         }
         try await channel.call(BasicCancel(consumerTag: Self.consumerTag))
+        safety.settlements.recordEndedConsumers(1)
     }
 
     func acknowledge(_ tag: UInt64, multiple: Bool) { channel.acknowledge(tag, multiple: multiple) }
@@ -243,9 +245,9 @@ extension ClientChannel {
     }
 
     func endMove(from queue: String, puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
-        if held > 0 { return try await safety.requeue(held, on: self) }
-        // The queue handles requests in order, so its reply to this one shows that the acknowledgements have arrived.
-        _ = try await count(queue)
+        // The reply shows that the broker has read the acknowledgements.
+        if held == 0 { _ = try await count(queue) }
+        try await safety.requeue(held, on: self)
     }
 
     /// Drops the callbacks, and adds to the tally what follows from the queue's counts at the `start`.

@@ -231,8 +231,7 @@ final class QueueHold: MessageSource, MessageMoving {
         channel.onLoop { for tag in heldTags { $0.acknowledge(tag, multiple: false) } }
     }
 
-    /// Waits until the queue has processed the acknowledgements, by asking for its length: the queue handles requests
-    /// in order.
+    /// Waits until the broker has read the acknowledgements, by asking for the queue's length on the same channel.
     func awaitAcknowledgements() async throws(ClientError) { _ = try await channel.count(queue) }
 
     /// Puts the messages back. Waits for a running move first, because its messages would otherwise be duplicated.
@@ -256,7 +255,7 @@ final class QueueHold: MessageSource, MessageMoving {
         // Nack the messages instead of just closing the channel, which RabbitMQ 4.3 would count as a failed delivery.
         // If the nack fails, the broker has already requeued them, and the safety copy is kept.
         let heldCount = contents.withLock { $0.tags.count }
-        if heldCount > 0 { try? await safety.requeue(heldCount, on: channel) }
+        try? await safety.requeue(heldCount, on: channel)
         await connection.close()
         let risk = await safety.finish()
         contents.withLock { $0.status.atRisk = risk }

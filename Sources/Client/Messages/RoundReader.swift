@@ -103,6 +103,7 @@ final class RoundReader: Sendable {
             end = try await waitForDeliveries(upTo: goal)
             try await channel.call(BasicCancel(consumerTag: tag))
         }
+        safety.settlements.recordEndedConsumers(usesGet ? count : 1)
         counts.withLock { $0.goal = $0.received }
         return end
     }

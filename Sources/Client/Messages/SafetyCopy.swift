@@ -31,6 +31,8 @@ final class SafetyCopy: Sendable {
         var targets: Set<ExactName> = []
         /// What was observed when the messages were requeued; nil until then.
         var report: ReturnReport?
+        /// Whether the channel may be closed before the requeue reaches the queue, which counts as a failed delivery.
+        var mayDiscardRequeue = false
         /// The messages that were on their way when the link broke.
         var unreceived = 0
         /// Whether a message at or over its delivery limit has arrived.
@@ -44,12 +46,15 @@ final class SafetyCopy: Sendable {
         }
     }
 
-    /// How long to wait for requeued messages to show in the queue's length, or for consumers to empty the target
-    /// queues.
+    /// How long to wait for more of the requeued messages to show in the queue's length, or for consumers to empty the
+    /// target queues.
     private static let patience: Duration = .seconds(2)
     private static let interval: Duration = .milliseconds(100)
     /// With more target queues than this, Warren does not wait to see whether their consumers empty them.
     private static let maxWatchedTargets = 16
+
+    /// What the broker may not have passed on to the source queue yet.
+    let settlements: PendingSettlements
 
     private let queue: QueueID
     /// Nil if no copy is kept.
@@ -67,6 +72,8 @@ final class SafetyCopy: Sendable {
         let queue = plan.order.from
         self.queue = queue
         expectsLossByRequeue = plan.limitsUnsavedMessages
+        // A queue that cannot be read may be of any type.
+        settlements = PendingSettlements(isOfQuorumQueue: plan.source.map { $0.queue.type == .quorum } ?? true)
         guard let directory = plan.order.safetyCopies else {
             writer = nil
             return
@@ -140,27 +147,34 @@ final class SafetyCopy: Sendable {
     /// Records that a message was acknowledged in its source queue. With `multiple`, so were all earlier ones.
     func markAcknowledged(_ tag: UInt64, multiple: Bool) {
         contents.withLock { if multiple { $0.acknowledgedUpTo = tag } else { $0.entries[tag]?.isAcknowledged = true } }
+        settlements.recordAcknowledgement()
     }
 
-    /// Requeues the channel's `count` unacknowledged deliveries once their copy is on disk, and returns once the queue
-    /// has processed them. If requeueing could drop some, it compares the queue's length before and after.
+    /// Requeues the channel's `count` unacknowledged deliveries once their copy is on disk, and returns once the channel
+    /// may be closed. If requeueing could drop some, or may be held back, it compares the queue's length before and after.
     func requeue(_ count: Int, on channel: ClientChannel) async throws(ClientError) {
+        guard count > 0 else { return await settlements.waitForAcknowledgements() }
         // A failure to write the copy is reported later, by `finish(meter:)`.
         _ = await writer?.finish()
         let hazards = Set(contents.withLock { $0.requeuedWithHazards }.flatMap(\.whenReturned))
-        let countsBefore = hazards.isEmpty ? nil : try await channel.count(queue.name)
+        let mayBeHeldBack = settlements.mayBeHeldBack(requeueing: count)
+        let comparesLengths = mayBeHeldBack || !hazards.isEmpty
+        let countsBefore = comparesLengths ? try await channel.count(queue.name) : nil
         channel.onLoop { if $0.failure == nil { $0.requeueAll() } }
-        // Ask even if there are no hazards, because waiting for the reply is what waits for the queue.
+        // Ask in any case, because the reply shows that the broker has read the requeue.
         let countsAfter = try await channel.count(queue.name)
         guard let countsBefore else { return }
         var report = ReturnReport(
             returned: count, readyBefore: countsBefore.ready, time: Int(Date().timeIntervalSince1970))
         let areAllKnownSafe = hazards.allSatisfy { $0.isSurvived(after: report) }
-        if !areAllKnownSafe {
+        if mayBeHeldBack || !areAllKnownSafe {
             report.isCountRestored = try await waitForLength(
                 countsBefore.ready + count, on: channel, lastSeen: countsAfter.ready)
         }
-        contents.withLock { $0.report = report }
+        contents.withLock {
+            $0.report = report
+            $0.mayDiscardRequeue = mayBeHeldBack && !report.isCountRestored
+        }
     }
 
     /// Waits until the queue has `expectedReady` messages twice in a row, and returns whether it did in time.
@@ -170,12 +184,16 @@ final class SafetyCopy: Sendable {
     private func waitForLength(_ expectedReady: Int, on channel: ClientChannel, lastSeen: Int) async throws(ClientError)
         -> Bool
     {
-        let deadline = ContinuousClock.now + Self.patience
+        var deadline = ContinuousClock.now + Self.patience
         var previousReady = lastSeen
+        var highestReady = lastSeen
         while .now < deadline {
             await Self.pause()
             let ready = try await channel.count(queue.name).ready
             if previousReady == expectedReady, ready == expectedReady { return true }
+            let areStillReturning = ready > highestReady && ready <= expectedReady
+            if areStillReturning { deadline = .now + Self.patience }
+            highestReady = max(highestReady, ready)
             previousReady = ready
         }
         return false
@@ -210,6 +228,7 @@ final class SafetyCopy: Sendable {
             let requeuedAtRisk = contents.requeuedWithHazards.filter { entry in
                 // Without a report on the requeueing, no message is known to have survived it.
                 guard let report = contents.report else { return true }
+                if contents.mayDiscardRequeue, entry.whenReturned.contains(where: \.isOfDeliveryLimit) { return true }
                 return !entry.whenReturned.allSatisfy { $0.isSurvived(after: report) }
             }
             let addedAtRisk = contents.entries.filter { tag, entry in

@@ -1,7 +1,9 @@
 """What may lie between Warren and a broker: distance, overload, failures, and a proxy that rewrites paths."""
+import collections
 import contextlib
 import http.client
 import http.server
+import re
 import socket
 import threading
 import time
@@ -116,8 +118,38 @@ class Wire:
     def carry(self, source, target, is_from_broker):
         with contextlib.suppress(OSError):
             while data := source.recv(8192):
-                target.sendall(data)
+                self.pass_on(data, target, is_from_broker)
                 if is_from_broker:
                     self.received += len(data)
                 time.sleep(len(data) / self.speed)
             target.shutdown(socket.SHUT_WR)
+
+    def pass_on(self, data, target, is_from_broker):
+        target.sendall(data)
+
+
+class HeldBackSettlements(Wire):
+    """Holds back a client's acks and nacks for `delay` seconds, while its other methods pass. They are lost if the client closes
+    its connection before. A channel of RabbitMQ does that to all but its first 33 while a quorum queue is slow to commit."""
+
+    SETTLEMENT = re.compile(rb"\x01..\x00\x00\x00\x0d\x00\x3c\x00[\x50\x78].{9}\xce", re.DOTALL)
+
+    def __init__(self, port, delay):
+        super().__init__(port, speed=1e9)
+        self.delay, self.turn = delay, threading.Lock()
+        self.held = collections.defaultdict(bytes)
+
+    def pass_on(self, data, target, is_from_broker):
+        if is_from_broker:
+            return target.sendall(data)
+        with self.turn:
+            if frames := b"".join(self.SETTLEMENT.findall(data)):
+                self.held[target] += frames
+                timer = threading.Timer(self.delay, self.release, [target])
+                timer.daemon = True
+                timer.start()
+            target.sendall(self.SETTLEMENT.sub(b"", data))
+
+    def release(self, target):
+        with self.turn, contextlib.suppress(OSError):
+            target.sendall(self.held.pop(target, b""))

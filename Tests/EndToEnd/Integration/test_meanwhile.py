@@ -8,7 +8,7 @@ import time
 import pytest
 
 from brokers import eventually, run, tethered
-from link import Wire
+from link import HeldBackSettlements, Wire
 from live import Worker
 from terminal import Console
 from test_consequences import on, succeeds
@@ -51,6 +51,34 @@ def test_a_broken_link_loses_at_most_50_messages_and_the_result_says_so(place):
     lost = 1_500 - len(saved(place)) - len(place.take("dead"))
     admitted = re.search(r"up to (\d+) (?:more )?may have been lost", said)
     assert "Warren requests 50 messages at a time" in said and lost <= int(admitted[1] if admitted else 0) <= 50, said
+
+
+@on("4.3", warren=False)
+@pytest.mark.parametrize("delay, is_in_time", [(0.5, True), (60, False)])
+def test_messages_whose_requeue_is_held_back_return_to_their_queue_or_stay_in_the_copy(place, delay, is_in_time):
+    """RabbitMQ 4.3.6 holds back the requeues for more than 33 consumers, and a close turns them into failed deliveries."""
+    fragile_queue(place, 1_800, size=0)
+    with HeldBackSettlements(place.broker.ports["amqp"][0], delay) as wire:
+        said = start(place, "messages", "save", "dead", place.folder / "saved.jsonl", "--yes", "--amqp", wire.uri).communicate()[0]
+    eventually(lambda: len(place.api("GET", "vhosts", "/connections")) <= 1, "the end of the connection")
+    if is_in_time:
+        assert (len(place.take("dead")), len(saved(place))) == (1_800, 0), said
+    else:
+        assert len(saved(place)) == 1_800 and "may have been" in said, said
+
+
+@on("4.3")
+def test_a_move_waits_for_acks_that_may_be_held_back_so_that_no_message_comes_back(place):
+    """RabbitMQ discards the acks that it still holds back when their channel is closed (rabbitmq-server issue 10327)."""
+    place.declare("dead", "quorum")
+    place.declare("work", "classic", dead_letter_exchange="", dead_letter_routing_key="dead")
+    place.publish("work", 100)
+    place.read("work", 100, then="reject")
+    place.wait("dead", 100)
+    with HeldBackSettlements(place.broker.ports["amqp"][0], delay=1) as wire:
+        said = start(place, "messages", "move", "dead", "--to-origin", "--yes", "--amqp", wire.uri).communicate()[0]
+    eventually(lambda: len(place.api("GET", "vhosts", "/connections")) <= 1, "the end of the connection")
+    assert (len(place.take("work")), len(place.take("dead"))) == (100, 0), said
 
 
 @on("4.3")
