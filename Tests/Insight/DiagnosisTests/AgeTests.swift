@@ -132,4 +132,20 @@ struct AgeTests {
         #expect(
             watch.verdict.health == .unknown && watch.verdict.blindSpots.map(\.subject) == ["the wait limit of jobs"])
     }
+
+    /// RabbitMQ 4.3.6 lists a node without an uptime in its first seconds, and pads the samples with zeros.
+    @Test(
+        "zeros from before a node's start do not show that a limit is kept",
+        arguments: [(-60, Verdict.Health.unknown), (5_000, .healthy)])
+    func zerosBeforeStart(uptimeAtFirst: Int, health: Verdict.Health) throws {
+        var watch = try watch(limit: "2m")
+        try watch.pass(100) { scene in
+            scene.queue("jobs", ready: scene.time < 70 ? 0 : 150, more: ["node": "mq-1"])
+            guard scene.time >= 80 else { return }
+            var node = NodeInfo(name: "mq-1")
+            node.uptime = (uptimeAtFirst + scene.time) * 1_000
+            scene.readings.append(.resources([NodeResources(node)]))
+        }
+        #expect(watch.verdict.health == health)
+    }
 }

@@ -50,21 +50,28 @@ extension MessageAge {
         guard let age = [balanceAge, holdTime, queue.ageFromChannels].compactMap({ $0 }).max() else { return nil }
 
         seconds = Int(age)
-        // RabbitMQ reports zeros for the time before a node started.
-        let uptime = (queue.record.info?.node).flatMap { facts.observed.resources[$0]?.latest.uptime }
-        let measuredFor = uptime.map { Seconds(milliseconds: $0) - facts.periods.recent } ?? .infinity
-        predatesHistory = age >= min(history.span, measuredFor, facts.stableFor)
+        predatesHistory = age >= queue.measuredFor
         let isBoundedByEmptyQueue = queue.occupiedFor <= age + facts.lag
         let isFirstInFirstOut = balanceAge != nil && queue.hasCountedArrivals && !queue.mayOvertake(within: age)
         mayBeHigher = predatesHistory || !(isBoundedByEmptyQueue || isFirstInFirstOut)
-        let wasSeenEmpty = queue.occupiedFor < min(history.span, measuredFor, facts.stableFor)
-        if mayBeHigher, !predatesHistory, wasSeenEmpty { emptySeconds = Int(max(age, queue.occupiedFor + facts.lag)) }
+        if mayBeHigher, !predatesHistory, queue.wasSeenEmpty {
+            emptySeconds = Int(max(age, queue.occupiedFor + facts.lag))
+        }
     }
 }
 
 extension QueueFacts {
     /// The time since the queue was last seen empty. No message is older, unless the history begins then.
     var occupiedFor: Seconds { total.duration { $0 > 0 } }
+
+    /// Whether ``occupiedFor`` begins at a real sample of an empty queue.
+    var wasSeenEmpty: Bool { occupiedFor < measuredFor }
+
+    /// How far back the history can be trusted. RabbitMQ reports zeros for the time before a node started, and they get
+    /// into the history if it is read before the node reports its uptime.
+    fileprivate var measuredFor: Seconds {
+        min(history.span, facts.stableFor, (nodeUptime ?? .infinity) - facts.periods.recent)
+    }
 
     /// Whether the count of publishes includes every arrival: no other source is known, and no more messages have left
     /// or stayed than were published.

@@ -91,7 +91,7 @@ extension QueueFacts {
         return quietTime >= facts.patience ? .unused(for: quietTime) : nil
     }
 
-    private var nodeUptime: Seconds? {
+    var nodeUptime: Seconds? {
         (record.info?.node).flatMap { facts.observed.resources[$0]?.latest.uptime }.map(Seconds.init(milliseconds:))
     }
 

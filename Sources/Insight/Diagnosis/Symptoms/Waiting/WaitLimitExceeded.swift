@@ -90,7 +90,7 @@ struct WaitLimitExceeded: ProblemRule {
     /// An age is a lower bound, so it proves that a limit is kept only if it cannot be much higher.
     private static func compliance(of queue: QueueFacts, with limit: Seconds) -> Compliance {
         let knownTime = min(limit, queue.history.span)
-        let wasEmptyInTime = queue.occupiedFor < knownTime
+        let wasEmptyInTime = queue.wasSeenEmpty && queue.occupiedFor < limit
         let expiresInTime =
             queue.role == .delay && !queue.rules.keepsDeadLetters
             && queue.rules.messageTTL.map { Seconds(milliseconds: $0) <= limit } == true
