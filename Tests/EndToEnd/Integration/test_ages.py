@@ -57,7 +57,7 @@ def test_dead_letters_priorities_delays_a_purge_and_a_restart_never_make_the_age
     broker.order("kill 1")
     broker.order("start 1")
     place.configure(max_wait={"*": "2m"})
-    done = place.warren("check", "--for", 30)
+    done = place.warren("check", "--for", 30, "--no-history")
     print(done.stdout)
     assert done.returncode == 69 and "could not check the wait limit" in done.stderr, done
 
