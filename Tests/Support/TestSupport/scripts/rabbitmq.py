@@ -22,6 +22,8 @@ without peer discovery, and `upgrade 2` with the last of the releases, which may
 
 import argparse
 import errno
+import http.client
+import json
 import os
 import select
 import shutil
@@ -136,8 +138,9 @@ def answers_http(port):
     request.add_header("Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q=")
     try:
         with urllib.request.urlopen(request, timeout=ANSWER_SECONDS) as reply:
-            return reply.status == 200
-    except OSError:
+            # A node that is still starting may not list its listeners yet. Without statistics, the key is missing.
+            return json.load(reply).get("listeners") != []
+    except (OSError, http.client.HTTPException):
         return False
 
 
