@@ -2,7 +2,7 @@ internal import Synchronization
 
 /// Estimates whether RabbitMQ still holds back acknowledgements or requeues of a channel that reads a quorum queue.
 ///
-/// A channel has at most 32 commands on their way to a quorum queue (`quorum_commands_soft_limit`). It keeps the others
+/// A channel has about 32 commands on their way to a quorum queue (`quorum_commands_soft_limit`). It keeps any others
 /// until the queue has committed some, and discards them if it is closed before. Their messages then return as failed
 /// deliveries, which can drop them, and acknowledged ones come back. A passive `queue.declare` overtakes those commands
 /// (RabbitMQ 4.3.6; `findings/close-discards-nacks.sh`).
