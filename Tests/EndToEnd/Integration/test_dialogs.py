@@ -214,7 +214,7 @@ CASES = {
     "delete a user": Case("delete-user", [*select("users", "app-{name}"), CTRL_D, Says("2 open connections, which the broker closes"), "y"], cuts_off=True),
     "add a vhost": Case("add-vhost", [*select("vhosts", "{name}"), "c", "{name}-new", Says("Add a vhost"), *SUBMIT]),
     "edit a vhost": Case("edit-vhost", [*select("vhosts", "{name}"), "e", "\t\t ", *SUBMIT, Says("will fail .406.: dead, spare"), "y"]),
-    "delete a vhost": Case("delete-vhost", [*select("vhosts", "{name}"), CTRL_D, Says("3 queues with"), Says("Also deleted: 1 exchange; the permissions"),
+    "delete a vhost": Case("delete-vhost", [*select("vhosts", "{name}"), CTRL_D, Says("3 queues with"), Says("Also deleted: 1 exchange; any policies"),
                                             "{name}", "\r"], loses=True, cuts_off=True),
     "run a drill": Case("run-drill-here", [*select("drills", "acks"), "H", Says("warren.drill"), "y"]),
     "probe": Case("probe", ["7", "P", Says("Declares a quorum queue"), "y", Shows("confirmed"), "P", Says("stops publishing"), "y"]),

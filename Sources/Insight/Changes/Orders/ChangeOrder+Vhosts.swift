@@ -68,7 +68,6 @@ extension BlastRadius {
             vhost.info.isClosed ? nil : try await source.queues(inVhost: name)
         let queueCount = queues?.count ?? definitions.queues?.count ?? 0
         let exchangeCount = (definitions.exchanges ?? []).count { !$0.isReserved }
-        let hasSettings = !(definitions.policies ?? []).isEmpty || !(definitions.parameters ?? []).isEmpty
         let users = (vhost.permissions ?? []).map(\.user)
         // The vhost's own total is the older figure.
         let counts = queues?.compactMap(\.messages) ?? []
@@ -76,7 +75,7 @@ extension BlastRadius {
         let messagesText = messages.map { $0.counting("message") } ?? "an unknown number of messages"
         let otherLosses = [
             exchangeCount == 0 ? nil : exchangeCount.counting("exchange"),
-            hasSettings ? "its policies, limits and parameters" : nil,
+            "any policies, limits and parameters",
             users.isEmpty ? nil : "the permissions of \(Figures.some(users))",
         ].compactMap { $0 }
         var radius = BlastRadius(lostMessages: messages, needsTypedName: true) { age in
@@ -84,9 +83,9 @@ extension BlastRadius {
                 "\(queueCount.counting("queue")) with \(messagesText) "
                     + "will be deleted (\(age)).",
                 "\(connectionCount.counting("connection")) will be closed.",
-                otherLosses.isEmpty ? nil : "Also deleted: \(otherLosses.joined(separator: "; ")).",
+                "Also deleted: \(otherLosses.joined(separator: "; ")).",
                 "This cannot be undone.",
-            ].compactMap { $0 }
+            ]
         }
         radius.ownConsequences[.deletedQueues] = .init(objects: Set(queues?.map(\.name) ?? []))
         return radius
