@@ -60,6 +60,9 @@ extension NodeEvidence {
     private static let idleLead: Milliseconds = 5_000
     /// A report remains evidence of a cut link, or of stalled lists, for this long.
     private static let maxTroubleAge: Milliseconds = 15_000
+    /// However long a report took, it remains evidence of a cut link for this long after it has arrived. That is how
+    /// long the next list waits for a silent node.
+    private static let slowReportLifetime: Milliseconds = 10_000
     /// While a link is cut, a load balancer may lead to nodes that the cut does not delay. So this many node lists must
     /// arrive promptly through it to show that a stall is over.
     private static let minPromptListsViaBalancer = 8
@@ -658,10 +661,11 @@ extension NodeEvidence {
         let ownMisses = inquiry.misses.filter {
             $0.isList == inquiry.isList && $0.observer == observer && $0.misses(node.name) && $0.requestedAt > after
         }
-        guard let first = ownMisses.first, let last = ownMisses.last, inquiry.now - last.receivedAt < Self.maxTroubleAge
-        else {
-            return nil
-        }
+        guard let first = ownMisses.first, let last = ownMisses.last else { return nil }
+        // A report may show the link as it was at the request, however late the answer arrives.
+        let isRecent = inquiry.now - last.requestedAt < Self.maxTroubleAge
+        let hasJustArrived = inquiry.now - last.receivedAt < Self.slowReportLifetime
+        guard isRecent || hasJustArrived else { return nil }
         let wasReachedMeanwhile = reports.contains { report in
             guard report.isList == inquiry.isList, report.isOfMajority, report.finds(node.name) else { return false }
             let isAfterFirstMiss = report.requestedAt > first.requestedAt + Self.orderMargin

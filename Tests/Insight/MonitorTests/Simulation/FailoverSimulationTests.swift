@@ -33,6 +33,11 @@ func memberBehindBalancer() throws {
     try failoverSimulation(seed: 1_230)
 }
 
+@Test("a repaired link is not shown as cut for longer because the last answer that showed the cut was slow")
+func slowReportOfCutLink() throws {
+    try failoverSimulation(seed: 678)
+}
+
 @Test("a console that always answers \"unknown\" fails the simulation")
 func ignorantConsole() throws {
     let console = try #require(
