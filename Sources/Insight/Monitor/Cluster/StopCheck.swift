@@ -270,7 +270,9 @@ package struct StopCheck: Hashable, Sendable {
         if let link = cluster.unconfirmedLinks.first(where: { !$0.contains(node) }) {
             return unknown("it is not known whether \(link[0]) and \(link[1]) can reach each other")
         }
-        return cluster.unconfirmedNodes.first { $0 != node }.map {
+        // The exception is an empty list of queues: behind a load balancer, an emptied node may have given it itself.
+        let mayBeOwnList = census.value?.queues.isEmpty == true
+        return cluster.unconfirmedNodes.first { $0 != node || mayBeOwnList }.map {
             unknown("it is not known whether \($0) has its data; add its address")
         }
     }

@@ -38,6 +38,11 @@ func slowReportOfCutLink() throws {
     try failoverSimulation(seed: 678)
 }
 
+@Test("an empty list of queues does not make a node safe to stop if that node may have lost its data")
+func emptyListOfEmptiedNode() throws {
+    try failoverSimulation(seed: 1_536)
+}
+
 @Test("a console that always answers \"unknown\" fails the simulation")
 func ignorantConsole() throws {
     let console = try #require(
