@@ -9,6 +9,9 @@ import WarrenTerminal
 
 /// Publisher confirms: their rate, how many are awaited, and the clients that publish without them.
 struct ConfirmsBox: BoxView {
+    /// A client's name that is cut to fewer columns than this cannot be recognised.
+    private static let minNameWidth = 12
+
     private let state: any PanelContext
     private let summary: ConfirmSummary?
     let wantedRows = 3
@@ -107,20 +110,19 @@ struct ConfirmsBox: BoxView {
         return fits || warnings.isEmpty ? allPhrases : warnings + [waitingPhrase]
     }
 
-    /// Names the busiest client that publishes without confirms, and counts the others, in the longest wording that
-    /// fits in `width`. Nil if there is no such client.
+    /// Names the busiest client that publishes without confirms, and counts the other channels, in the longest wording
+    /// that fits in `width`. If too little of the name would be left, it only counts. Nil if there is no such client.
     private func noConfirmsText(width: Int) -> String? {
         guard let channels = summary?.channelsWithoutConfirms, let busiestChannel = channels.first else { return nil }
+        let label = "no confirms: "
         let name = busiestChannel.connectionDetails?.clientTitle ?? busiestChannel.title
         let moreSuffix = channels.count > 1 ? " +\(channels.count - 1)" : ""
         let rate = Figures.perSecond(channels.reduce(0) { $0 + $1.publishRate })
-        var textsLongestFirst = ["no confirms: \(name)\(moreSuffix), \(rate)", "no confirms: \(name)\(moreSuffix)"]
-        if channels.count > 1 {
-            textsLongestFirst += ["no confirms: \(channels.count) channels", "no confirms: \(channels.count)"]
-        }
-
-        if let text = textsLongestFirst.first(where: { TextWidth.of($0) <= width }) { return text }
-        let label = "no confirms: "
-        return label + TextWidth.cutMiddle(name, max(1, width - label.count - moreSuffix.count)) + moreSuffix
+        let shortName = TextWidth.cutMiddle(name, max(Self.minNameWidth, width - label.count - moreSuffix.count))
+        let textsLongestFirst = [
+            "\(label)\(name)\(moreSuffix), \(rate)", label + shortName + moreSuffix,
+            "\(channels.count) without confirms",
+        ]
+        return textsLongestFirst.first { TextWidth.of($0) <= width } ?? "\(label)\(channels.count)"
     }
 }
