@@ -27,7 +27,7 @@ enum KeyMeanings {
         ),
         ("x", "remove something that is attached to it", ["close-connection", "unbind", "clear-topic-permission"]),
         ("r", "repair or restart", ["restart", "restart-shovel", "restart-link", "read-again", "fix", "upgrade-fix"]),
-        ("m", "look at messages", ["browse", "tail", "read"]),
+        ("m", "browse messages", ["browse", "tail", "read"]),
         ("M", "move messages", ["move", "move-messages"]),
         ("P", "publish: one message, or those of a probe", ["publish", "probe"]),
         ("n", "choose what the panel reads", ["change-reading", "diff-broker", "upgrade-to"]),

@@ -13,7 +13,7 @@ import WarrenTerminal
 extension Action {
     /// Opens the selected queue of the Queues panel in the browser.
     package static let browse = Action(
-        name: "browse", defaultKeys: ["m"], label: "messages",
+        name: "browse", defaultKeys: ["m"], label: "browse",
         description: "browse the messages; move, save or drop some of them",
         group: .change, isDangerous: true, operation: .move, needsSelection: true,
         needs: [QueueCheck.notExclusive, .reachable].map(\.asPrecondition), footerRank: 7, naming: .target,
