@@ -49,6 +49,20 @@ struct FalseAlarmTests {
         #expect(watch.summary.contains("4 of 4 consumers, which hold 40 messages"))
     }
 
+    @Test(
+        "a connection for each message is not taken for a batch job when the broker's count of connections stands still",
+        arguments: [0, 60])
+    func frozenConnectionCount(frozenAt: Int) throws {
+        let watch = try Watch(minutes: 3) { scene in
+            let runs = scene.time / 2
+            scene.overview["churn_rates"] = .object(["connection_created": .integer(min(scene.time, frozenAt) / 2)])
+            scene.vhostCounts = ["publish": runs]
+            let connection = try ConnectionInfo(fields: ["vhost": "/", "name": .string("job \(runs)"), "user": "app"])
+            scene.readings = [.userConnections("app", [connection])]
+        }
+        #expect(watch.verdict.alarms.map(\.problem.kind) == [.connectionChurn])
+    }
+
     @Test("a publisher of another queue that pauses at the same time is not named")
     func innocentPublisher() throws {
         let watch = try Watch(minutes: 8) {

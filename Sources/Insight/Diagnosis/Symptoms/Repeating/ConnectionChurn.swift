@@ -36,17 +36,14 @@ struct ConnectionChurn: ProblemRule {
     /// user or vhost can be.
     static func find(in facts: Facts) -> [Detection] {
         let connectionsCreated = facts.observed.connectionsCreated
-        let hasHistory = connectionsCreated.span > 0
-        let rate = hasHistory ? connectionsCreated.rate(over: facts.periods.recent) : nil
-        let userDetections = detectionsByUser(brokerRate: rate, facts)
+        let userDetections = detectionsByUser(facts)
         let minRate = facts.isOpen(kind) ? minAnonymousRate / hysteresis : minAnonymousRate
         // A reported user who may be opening a connection for each message could explain the whole broker's rate.
         // That includes a user whose publish rate is nil, which means unknown.
         let mayUserBePublishing = userDetections.contains { ($0.cause as? Self)?.publishesPerSecond != 0 }
         if mayUserBePublishing { return userDetections }
-        guard let rate, rate >= minRate, connectionsCreated.rises(over: facts.periods.recent) else {
-            return userDetections
-        }
+        let rate = connectionsCreated.rate(over: facts.periods.recent)
+        guard rate >= minRate, connectionsCreated.rises(over: facts.periods.recent) else { return userDetections }
         let suspects = vhostsWithUnlistedPublishers(connectionRate: rate, facts)
         guard let vhost = suspects.max(by: { $0.rate < $1.rate }) else {
             guard userDetections.isEmpty else { return userDetections }
@@ -100,9 +97,12 @@ struct ConnectionChurn: ProblemRule {
 
     /// One detection for each user whose short-lived connections appear in enough recent readings of the connection
     /// list. Below, a look is one such reading, and a visit is a connection that opened and soon closed again.
-    private static func detectionsByUser(brokerRate: Double?, _ facts: Facts) -> [Detection] {
+    private static func detectionsByUser(_ facts: Facts) -> [Detection] {
         // Until the publishes can be measured, a batch job looks the same.
         guard facts.observedFor >= facts.lag else { return [] }
+        // A counter that stands still while the lists show new connections is out of date, so its rate is unknown.
+        let countedRate = facts.observed.connectionsCreated.rate(over: facts.patience)
+        let brokerRate = countedRate > 0 ? countedRate : nil
         return facts.observed.turnover.compactMap { user, turnover in
             let subject = BrokerObject(.user, user.wrappedValue)
             let looks = turnover.looks.filter { facts.now - $0 <= facts.patience }
