@@ -63,7 +63,7 @@ struct DashboardTests {
             .messages: ["Messages", "in 2400/s", "out 1950/s", "ready 31.2k"],
             .confirms: [
                 "Confirms", "818/s", "37 waiting", "0 late",
-                columns > 80 ? "no confirms: order-taker, 360/s" : "1 without confirms",
+                columns > 80 ? "no confirms: order-taker, 360/s" : "no confirms: 1",
             ],
             .unacked: ["Unacked 212", "payments 10/10", "invoices 50"],
             .attention: ["Needs attention 3", "payments", "Messages are being lost audit", "12/s match no binding"],

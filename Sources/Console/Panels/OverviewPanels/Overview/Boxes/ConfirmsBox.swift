@@ -121,7 +121,7 @@ struct ConfirmsBox: BoxView {
         let shortName = TextWidth.cutMiddle(name, max(Self.minNameWidth, width - label.count - moreSuffix.count))
         let textsLongestFirst = [
             "\(label)\(name)\(moreSuffix), \(rate)", label + shortName + moreSuffix,
-            "\(channels.count) without confirms",
+            label + channels.count.counting("channel"),
         ]
         return textsLongestFirst.first { TextWidth.of($0) <= width } ?? "\(label)\(channels.count)"
     }
