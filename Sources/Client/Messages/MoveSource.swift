@@ -207,10 +207,11 @@ final class QueueSource: MoveSource {
     }
 
     static func stall(ready: Int, hasOtherConsumers: Bool) -> String {
+        let messages = ready.counting("message")
         if hasOtherConsumers {
-            return "the queue is not delivering its \(ready) messages: another consumer may be the only active one"
+            return "the queue is not delivering its \(messages): another consumer may be the only active one"
         }
-        return "the queue has \(ready) messages and delivered none for \(maxQuiet.nanoseconds / 1_000_000_000) s"
+        return "the queue has \(messages) and delivered none for \(maxQuiet.nanoseconds / 1_000_000_000) s"
     }
 
     func stop(for run: MoveRun) async throws(ClientError) {

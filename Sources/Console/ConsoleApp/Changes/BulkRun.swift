@@ -138,7 +138,7 @@ struct BulkRun: Sendable {
     private var details: String {
         var messageCounts = ""
         if removed > 0 {
-            messageCounts = ", \(isRemovedEstimate ? "about " : "")\(removed.grouped) messages deleted"
+            messageCounts = ", \(isRemovedEstimate ? "about " : "")\(removed.counting("message")) deleted"
         } else if let moved {
             messageCounts = ", " + moved.tally.summary(for: moved.order)
         }

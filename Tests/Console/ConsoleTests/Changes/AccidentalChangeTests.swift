@@ -120,6 +120,14 @@ func bulkEnds() throws {
     #expect(sent(state.update(.performed(first, .success(.removed(7))), at: state.now)).isEmpty)
 }
 
+@Test("the status of a bulk counts a single message in the singular")
+func bulkCountsOneMessage() throws {
+    var state = try Fixture.console(monitor: Fixture.objects())
+    let first = try beginBulk(&state)
+    _ = state.update(.performed(first, .success(.removed(1))), at: state.now)
+    #expect(state.status?.text == "purge: 1 of 3, 1 message deleted; esc stops it")
+}
+
 @Test("the result of another change is no result of the bulk that runs")
 func bulkTakesItsOwn() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
