@@ -1,4 +1,5 @@
 """`warren watch` for tests, and the parts of its guide."""
+import contextlib
 import gzip
 import json
 import re
@@ -69,6 +70,10 @@ def history_files(folder):
 
 def history_text(folder):
     """All that the history has, also in recordings that were cut off."""
-    contents = (file.read_bytes() for file in history_files(folder))
+    contents = []
+    for file in history_files(folder):
+        # A running watcher writes its knowledge under a temporary name, and then renames it.
+        with contextlib.suppress(FileNotFoundError):
+            contents.append(file.read_bytes())
     unpack = lambda data: zlib.decompressobj(wbits=31).decompress(data) if data.startswith(gzip.compress(b"")[:2]) else data
     return b"".join(map(unpack, contents)).decode()
