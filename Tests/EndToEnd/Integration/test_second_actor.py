@@ -207,9 +207,12 @@ class Case:
                 return True
             screen = self.result = " ".join(console.press("\x0c", wait=0.3).split())
             if "Asking again" in screen:
-                console.press("", "y" if self.confirm(screen) else ESC, wait=1.2)
+                # `screen` may show the question twice, which would double the allowance.
+                question = console.expect("Asking again")
+                console.press("", "y" if self.confirm(question) else ESC, wait=1.2)
                 return not self.agrees_again
-            return re.search(r"(purge|delete): (2 of 2|stopped|.*failed|2 )", screen) and "esc stops it" not in screen
+            # A second question covers only the queues that are left, so the result can be "1 of 1".
+            return re.search(r"(purge|delete): (2 of 2|1 of 1|stopped|.*failed|2 )", screen) and "esc stops it" not in screen
 
         eventually(has_ended, "the end of the change", seconds=40)
         if self.actor == "signal":
