@@ -19,8 +19,8 @@ pytestmark = pytest.mark.long
 
 MEMORY = ["--config", "vm_memory_high_watermark.absolute = 400MB"]
 DISK_MB = 2000
-# Whatever grows reaches its limit after about four minutes.
-EARLY = 150
+# Whatever grows reaches its limit after about four minutes; on RabbitMQ 4.3.6, a slow reader took about 210 s.
+EARLY = 140
 NOTICE = 60
 
 
