@@ -425,6 +425,16 @@ private let clients: [Situation] = [
         $0.exchange(
             "events", "fanout", to: $1 < 100 ? ["mailer", "ledger"] : ["ledger"], in: $1, out: $1 + min($1, 100))
     },
+    // Seen on RabbitMQ 4.3.6: a queue that was declared 2 s after its deletion began with 3 publishes and 3 acks.
+    Situation(
+        "a subscriber comes back without its binding, and its new queue is credited with the old one's last publishes",
+        "warning lost-binding mailer", saying: "lost its binding to events"
+    ) {
+        $0.consumed("mailer", acked: $1 < 100 ? $1 : 3)
+        $0.queue("ledger", acked: $1)
+        $0.exchange(
+            "events", "fanout", to: $1 < 100 ? ["mailer", "ledger"] : ["ledger"], in: $1, out: $1 + min($1, 100))
+    },
     Situation("an operator unbinds an idle queue before it is retired") {
         $0.consumed("mailer", acked: 100)
         $0.queue("ledger", acked: $1)

@@ -22,9 +22,10 @@ struct LostBinding: ProblemRule {
             let unboundFor = facts.now - loss.at
             let unboundAndIdleFor = min(unboundFor, queue.published.unchangedFor)
             guard unboundAndIdleFor >= facts.patience, exchangePublishes.rises(over: facts.patience) else { return nil }
-            // A queue that was declared again has fresh counters. If it kept its counters, it may have been unbound on
-            // purpose.
-            let isDeclaredAgain = queue.latest.published == 0
+            // A queue that was not declared again may have been unbound on purpose. The counters of a new queue need
+            // not be zero: RabbitMQ 4.3.6 can credit it with the last publishes of the deleted one.
+            let stoppedAtDeletion = facts.absences[id]?.contains { $0.disruption.event == .deletion } == true
+            let isDeclaredAgain = stoppedAtDeletion || queue.latest.published == 0
             return Self(
                 binding: loss.binding, exchangePerSecond: exchangePublishes.rate(over: facts.patience),
                 seconds: unboundAndIdleFor
