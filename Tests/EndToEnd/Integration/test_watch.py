@@ -133,6 +133,8 @@ def test_kills_and_two_writers_leave_a_history_that_can_be_read(binary, broker, 
                 watcher.process.kill()
         report = warren(binary, tmp_path, "replay", broker.url())
         assert report.returncode == 0 and report.stdout.count("started watching") >= number + 1, report
+        # The history dates a run to the second, and merges the events of runs that overlap.
+        time.sleep(1)
     done = warren(binary, tmp_path, "check", broker.url(), "--for", "1")
     assert (done.returncode, done.stderr) == (0, ""), done
 
