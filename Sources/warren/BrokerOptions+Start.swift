@@ -29,18 +29,28 @@ extension BrokerOptions {
         do {
             var settings = settings(users: users, log)
             settings.management.tls = tls
+            var options = ClusterOptions(nodes: nodeCount, host: bind, data: dataOptions, allowsFaults: faults)
+            options.plainHost = plainHost
             let services = try await RunningServices.start(
-                ClusterOptions(nodes: nodeCount, host: bind, data: dataOptions, allowsFaults: faults), ports: ports,
+                options, ports: ports,
                 node: settings.node, management: settings.management, trouble: Self.printUnlessOnScreen,
                 progress: Self.progressReporter())
             do {
                 return try await services.withMetrics(
-                    host: bind, port: metricsPort, isEncrypted: isTLSOnly, settings: settings.management)
+                    host: options.host(isEncrypted: isTLSOnly), port: metricsPort, isEncrypted: isTLSOnly,
+                    settings: settings.management)
             } catch let error as ManagementListenError {
                 throw Failure(
                     "the metrics port \(address(error.port)) cannot be opened: \(error.reason). "
                         + "Choose another with --metrics-port; 0 picks a free port", .unavailable)
             }
+        } catch let error as StorageError where error.isInUse && dataPath == consoleData {
+            throw Failure(
+                """
+                another warren is already running with its own broker, whose data is in \(consoleData). You can:
+                  connect to that broker:      start it with --http-port 15672, and then run: warren localhost
+                  start one that keeps no data: warren --ephemeral --amqp-port 0
+                """, .unavailable)
         } catch let error as StorageError {
             throw Failure(error.description, .ioError)
         } catch let error as ListenError where error.isTaken {

@@ -169,11 +169,20 @@ struct BrokerOptions: ParsableArguments {
         return (node, management)
     }
 
+    private var bindsToLoopback: Bool {
+        // Without a local address, `isOrigin` tests only for a loopback address.
+        bind == "localhost" || ThisMachine.isOrigin(ofPeer: bind, localAddress: nil)
+    }
+
+    /// The address of the ports without TLS. If other machines could reach these, they could bypass the certificate.
+    var plainHost: String {
+        let staysOnLoopback = tls.certificate != nil && !bindsToLoopback
+        return tls.plainBind ?? (staysOnLoopback ? "127.0.0.1" : bind)
+    }
+
     /// A message that says who can log in from other machines; nil if they cannot connect.
     func remoteAccessNotice(for user: String?) -> String? {
-        // Without a local address, `isOrigin` tests only for a loopback address.
-        let isLoopback = bind == "localhost" || ThisMachine.isOrigin(ofPeer: bind, localAddress: nil)
-        if isLoopback { return nil }
+        if bindsToLoopback { return nil }
         guard let user else {
             return """
                 warren: other machines can connect to \(bind), but guest cannot log in from there. If the broker has no \
@@ -183,16 +192,21 @@ struct BrokerOptions: ParsableArguments {
         return "warren: other machines can connect to \(bind), and log in as \(user)"
     }
 
-    /// The default data directory of `warren serve` (XDG Base Directory Specification: state).
-    var standardData: String {
+    /// The default data directory of `warren serve`. A single node and a cluster cannot read each other's directories.
+    var standardData: String { Self.stateDirectory + (nodeCount == 1 ? "/data" : "/cluster-\(nodeCount)") }
+
+    /// The default data directory of the broker inside the console.
+    var consoleData: String {
+        Self.stateDirectory + (nodeCount == 1 ? "/console-data" : "/console-cluster-\(nodeCount)")
+    }
+
+    /// XDG Base Directory Specification: state.
+    private static var stateDirectory: String {
         let environment = ProcessInfo.processInfo.environment
         // The specification says to ignore a relative path.
         let stateHome = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
         let home = environment["HOME"] ?? NSHomeDirectory()
-        // A single node and a cluster cannot read each other's directories.
-        let subdirectory = nodeCount == 1 ? "/warren/data" : "/warren/cluster-\(nodeCount)"
-        let stateDirectory = stateHome ?? "\(home)/.local/state"
-        return stateDirectory + subdirectory
+        return (stateHome ?? "\(home)/.local/state") + "/warren"
     }
 }
 

@@ -18,7 +18,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
         commandName: "console", abstract: "Open the console.",
         discussion: """
             Without an address, the console starts an embedded broker, which takes the options of 'warren serve'. That \
-            broker keeps no data unless you set --data, and stops with the console. For a shared broker, run \
+            broker keeps its data unless you pass --ephemeral, and stops with the console. For a shared broker, run \
             'warren serve' and open the console separately. Without a terminal, the console prints a snapshot and exits.
 
             The login comes from --user and --password-file, or from WARREN_USER and WARREN_PASSWORD. The default \
@@ -66,14 +66,16 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
 
     /// Starts a broker in this process, runs the console on it, and stops it again.
     private func runOnEmbeddedBroker(_ remote: EndpointOptions) async throws {
-        let isEphemeral = broker.data == nil
+        var broker = broker
+        let isEphemeral = broker.ephemeral
+        if !isEphemeral { broker.data = broker.data ?? broker.consoleData }
         var settings = try display.settings(label: isEphemeral ? "ephemeral" : nil)
         settings.keepsData = !isEphemeral
         settings.isEmbedded = true
         settings.copiesOwner = broker.identity
         let log = EventLog(.program)
         defer { log.finish() }
-        let services = try await ConsoleSession.beforeScreen(isEphemeral: isEphemeral) {
+        let services = try await ConsoleSession.beforeScreen(isEphemeral: isEphemeral) { [broker] in
             try await broker.start(defaultPort: 5672, login: remote.login, tls: broker.tls.load(log), log: log)
         }
         settings.amqpAddress = services.amqpDescription

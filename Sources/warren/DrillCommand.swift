@@ -50,11 +50,11 @@ struct DrillCommand: Subcommand {
                 --management the broker's policies apply to these queues, so use a vhost without policies. A drill \
                 deletes its queues and restarts the nodes that it has crashed, even after ctrl-c.
 
-                Exit codes: 0 no claim fails, 1 a claim fails, 69 a drill could not finish, 130 ctrl-c.
+                Exit codes: 0 every claim holds, 1 a claim fails, 69 a drill could not test its claim or could not finish, 130 ctrl-c.
                 """)
         static let helpPage = HelpPage(examples: [
             "warren drill run confirms": "one drill on a throw-away cluster",
-            "warren drill run --uri amqp://localhost": "all drills on that broker, without crashes",
+            "warren drill run acks --uri amqp://localhost": "a drill that needs no crash, on that broker",
         ])
 
         /// The names are checked in `run` rather than during parsing. Otherwise the value of an unknown option would be
@@ -68,12 +68,7 @@ struct DrillCommand: Subcommand {
             name: .customLong("uri"),
             help: ArgumentHelp(
                 "AMQP URL of a broker; give one for each of its nodes.",
-                discussion: """
-                    If the URL has no login, WARREN_USER and WARREN_PASSWORD are used, or else guest/guest. \
-                    A remote broker \
-                    requires amqps and https, or --insecure.
-                    """,
-                valueName: "amqp-url"))
+                discussion: [AMQPURI].loginHelp, valueName: "amqp-url"))
         var uris: [String] = []
 
         @Option(
@@ -157,16 +152,7 @@ struct DrillCommand: Subcommand {
             if uris.isEmpty, requiresURI {
                 throw ValidationError("--management and --crash-command require --uri: the AMQP address of each node")
             }
-            if remote.namesBroker || remote.vhost != nil || !remote.amqpAddresses.isEmpty {
-                throw ValidationError("a drill takes its broker from --uri and --management only")
-            }
-            if remote.login.user != nil || remote.login.passwordFile != nil {
-                throw ValidationError("a drill takes its login from --uri, or from WARREN_USER and WARREN_PASSWORD")
-            }
-            let hasTLSFiles = remote.cacertfile != nil || remote.certfile != nil || remote.keyfile != nil
-            if hasTLSFiles || !remote.metricsAddresses.isEmpty {
-                throw ValidationError("a drill does not read metrics, and takes its TLS files from its --uri")
-            }
+            try remote.requireOnlyInsecure(for: "a drill")
         }
 
         func run() async throws {
@@ -201,16 +187,10 @@ struct DrillCommand: Subcommand {
         private func target() throws -> (DrillTarget?, [RemoteEndpoint]) {
             guard !uris.isEmpty else { return (nil, []) }
             let environment = ProcessInfo.processInfo.environment
-            let user = environment[Credentials.userVariable]
-            let password = environment[Credentials.passwordVariable]
-            let nodes = try Failure.reading("--uri") {
-                try AMQPURI.read(
-                    uris, user: user ?? "guest", password: password ?? "guest", allowsInsecure: remote.insecure,
-                    // An invalid --management is reported below.
-                    management: management.first.flatMap { try? EndpointURL($0) })
-            }
-            try nodes.checkAllowed(unlock: unlock)
-            for warning in nodes.compactMap(\.verificationWarning) { Main.warn(warning) }
+            // An invalid --management is reported below.
+            let nodes = try [AMQPURI](
+                uriOptions: uris, allowsInsecure: remote.insecure, unlock: unlock,
+                management: management.first.flatMap { try? EndpointURL($0) })
             if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("every --uri must use the same vhost", .usage) }
             let endpoints = try managementEndpoints(loggingInLike: nodes[0], environment: environment)
             var target = DrillTarget(nodes: nodes, management: endpoints)
@@ -288,6 +268,11 @@ struct DrillCommand: Subcommand {
             if !failedDrills.isEmpty { throw Failure("a claim fails in: \(failedDrills.joined(separator: ", "))", .no) }
             if let unfinishedReport = reports.first(where: { $0.verdict == .unfinished }) {
                 throw Failure("the drill \(unfinishedReport.drill.rawValue) did not finish", .unavailable)
+            }
+            let untestedDrills = reports.filter { $0.verdict == .skipped }.map(\.drill.rawValue)
+            if !untestedDrills.isEmpty {
+                throw Failure(
+                    "the claim could not be tested in: \(untestedDrills.joined(separator: ", "))", .unavailable)
             }
         }
     }

@@ -16,10 +16,10 @@ struct GateOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Say yes despite this risk. Can be repeated. The loss of a majority cannot be accepted.",
-            discussion: "Use \(AcceptedRisk.expected).", valueName: "risk"),
-        completion: .list(AcceptedRisk.Kind.allCases.map(\.rawValue)),
+            discussion: "Use \(AcceptedRisk.expected()).", valueName: "risk"),
+        completion: .list(AcceptedRisk.Kind.ofStops.map(\.rawValue)),
         transform: { text in
-            guard let risk = AcceptedRisk(text) else { throw ValidationError("use \(AcceptedRisk.expected)") }
+            guard let risk = AcceptedRisk(text) else { throw ValidationError("use \(AcceptedRisk.expected())") }
             return risk
         })
     var accept: [AcceptedRisk] = []

@@ -28,7 +28,9 @@ struct PerfCommand: AsyncParsableCommand, LoggingCommand {
         "warren perf --uri amqp://localhost --persistent --confirms 100": "persistent messages with confirms"
     ])
 
-    @Option(name: .customLong("uri"), help: ArgumentHelp("AMQP URI; one for each broker.", valueName: "amqp-uri"))
+    @Option(
+        name: .customLong("uri"),
+        help: ArgumentHelp("AMQP URI; one for each broker.", discussion: [AMQPURI].loginHelp, valueName: "amqp-uri"))
     var uris: [String]
 
     @Option(
@@ -90,6 +92,8 @@ struct PerfCommand: AsyncParsableCommand, LoggingCommand {
 
     @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
 
+    /// `WarrenCommand` consumes these options wherever they appear, so `--insecure` arrives only through this group.
+    @OptionGroup(visibility: .private) var remote: EndpointOptions
     @OptionGroup var logging: LogOptions
 
     /// How long the queues may take to be deleted after ctrl-c.
@@ -114,15 +118,14 @@ struct PerfCommand: AsyncParsableCommand, LoggingCommand {
     }
 
     func validate() throws {
+        try remote.requireOnlyInsecure(for: "a load test")
         if let problem = plan.problem { throw ValidationError(problem) }
         if !(1...1000).contains(rounds) { throw ValidationError("--rounds \(rounds): use 1 to 1000") }
         if serverPIDs.count > uris.count { throw ValidationError("there are more --server-pid than --uri options") }
     }
 
     func run() async throws {
-        let brokers = try Failure.reading("--uri") { try AMQPURI.read(uris, allowsInsecure: true) }
-        try brokers.checkAllowed(unlock: unlock)
-        for warning in brokers.compactMap(\.verificationWarning) { Main.warn(warning) }
+        let brokers = try [AMQPURI](uriOptions: uris, allowsInsecure: remote.insecure, unlock: unlock)
         if Build.isQuick {
             Main.warn("this is the quick build, which is only partly optimised. For benchmarks, build with ./release")
         }

@@ -42,16 +42,6 @@ extension ActionRecord {
     }
 }
 
-extension [AMQPURI] {
-    /// Throws unless a command may change these brokers. `unlock` has the values of `--unlock`.
-    func checkAllowed(unlock: [String]) throws(Failure) {
-        for uri in self {
-            let lock = Lock(name: uri.host, isLoopback: HostName(uri.host).isLoopback)
-            if let reason = lock.refusal(unlock: unlock) { throw Failure(reason, .notPermitted) }
-        }
-    }
-}
-
 /// Calls the executor for a command: prints its plans and results, and turns its failures into exit codes.
 struct ShellChanges: Sendable {
     typealias Plan = (order: ChangeOrder, radius: BlastRadius)

@@ -50,13 +50,20 @@ struct TLSArguments: ParsableArguments {
         help: ArgumentHelp("Like --http-port, for TLS; by default 15671.", valueName: "port"))
     var httpsPort: Int?
 
+    @Option(
+        name: .customLong("plain-bind"),
+        help: ArgumentHelp(
+            "Address of the ports without TLS. With a certificate, they stay on loopback by default.",
+            valueName: "address"))
+    var plainBind: String?
+
     func validate() throws {
         if (certificate == nil) != (key == nil) {
             throw ValidationError("--tls-certificate and --tls-key must be used together")
         }
         let optionsNeedingCertificate = [
             ("--tls-passphrase-file", passphraseFile != nil), ("--tls-authorities", authorities != nil),
-            ("--amqps-port", amqpsPort != nil), ("--https-port", httpsPort != nil),
+            ("--amqps-port", amqpsPort != nil), ("--https-port", httpsPort != nil), ("--plain-bind", plainBind != nil),
         ]
         for (name, isGiven) in optionsNeedingCertificate where isGiven && certificate == nil {
             throw ValidationError("\(name) requires --tls-certificate and --tls-key")

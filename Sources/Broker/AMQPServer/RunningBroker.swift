@@ -37,7 +37,8 @@ package final class RunningBroker: Sendable {
     ///   is left running then.
     package static func start(
         _ configuration: NodeConfiguration = NodeConfiguration(seed: .random(in: .min ... .max)),
-        host: String = "127.0.0.1", port: Int? = 0, amqps: AMQPSPort? = nil, data: DataOptions? = nil,
+        host: String = "127.0.0.1", plainHost: String? = nil, port: Int? = 0, amqps: AMQPSPort? = nil,
+        data: DataOptions? = nil,
         progress: @escaping @Sendable (DataDirectory.Progress) -> Void = { _ in }
     ) async throws -> RunningBroker {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -48,7 +49,9 @@ package final class RunningBroker: Sendable {
                 try driver.start(boxed.value, data: data, progress: progress)
             }.get()
             var listeners: [AMQPListener] = []
-            if let port { listeners.append(try await .open(host: host, port: port, tls: nil, driver: driver)) }
+            if let port {
+                listeners.append(try await .open(host: plainHost ?? host, port: port, tls: nil, driver: driver))
+            }
             if let amqps {
                 listeners.append(try await .open(host: host, port: amqps.number, tls: amqps.tls, driver: driver))
             }

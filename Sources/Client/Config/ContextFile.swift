@@ -359,7 +359,7 @@ private struct ContextReader {
 
     private func acceptedRisks() throws(FileError) -> [AcceptedRisk] {
         guard let node = given["accept"] else { return [] }
-        let error = yaml.error(node, path + ".accept", "use a list of " + AcceptedRisk.expected)
+        let error = yaml.error(node, path + ".accept", "use a list of " + AcceptedRisk.expected())
         guard let texts = yaml.texts(of: node) else { throw error }
         return try texts.map { item throws(FileError) in
             guard let risk = AcceptedRisk(item.text) else { throw error }

@@ -78,7 +78,8 @@ extension RemoteEndpoint: Configuring {
     /// The body of the PUT request that stores a setting.
     private func body(of setting: Setting) async throws(EndpointError) -> any Encodable {
         switch setting {
-        case .user(let user):
+        case .user(var user):
+            if user.hidesPassword { try await readPasswordHash(of: &user) }
             // LavinMQ accepts tags only as one comma-separated string. RabbitMQ refuses a body that has both a password
             // and a hash, even an empty one.
             var fields: [String: String?] = ["tags": user.tags.joined(separator: ","), "password": user.password]
@@ -96,6 +97,22 @@ extension RemoteEndpoint: Configuring {
         case .topicPermission(let permission): return permission
         case .operatorPolicy(let policy): return SetPolicyBody(policy)
         }
+    }
+
+    /// Takes a user's hash from the definitions, because storing the user without it would erase the password.
+    /// - Throws: `notBegun` if the user exists, and its hash is not reported there either.
+    private func readPasswordHash(of user: inout UserInfo) async throws(EndpointError) {
+        let name = user.name.exact
+        guard try await everySetting(.user).users.contains(where: { $0.name.exact == name }) else { return }
+        let exported = try await definitions(vhost: nil).users?.first { $0.name.exact == name }
+        guard let exported, !exported.hidesPassword else {
+            throw .notBegun(
+                "the change",
+                reason:
+                    "the broker does not report the password hash of \(user.name), so it would be erased; enter a new password"
+            )
+        }
+        user.keepPassword(of: exported)
     }
 
     /// Removes settings one by one. Removing a setting that does not exist is not an error.

@@ -123,11 +123,12 @@ package struct MoveOrder: Hashable, Sendable {
     /// is the number of messages in that queue that have not been read.
     package func listing(_ held: [ReadMessage], waiting: Int) -> MoveOrder {
         var order = self
-        let selectedMessages = Array(held.filter(selection.matches).prefix(count))
+        let isBlind = MissingFields(of: selection, in: held).selectsBlindly
+        let selectedMessages = isBlind ? [] : Array(held.filter(selection.matches).prefix(count))
         order.source = .listed(selectedMessages)
         let isCopy = keeps
         let shortfall = count - selectedMessages.count
-        order.remainder = isCopy ? 0 : min(waiting, shortfall)
+        order.remainder = isCopy || isBlind ? 0 : min(waiting, shortfall)
         order.count = selectedMessages.count + order.remainder
         return order
     }

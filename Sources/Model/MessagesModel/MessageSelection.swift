@@ -21,6 +21,7 @@ package struct MessageSelection: Hashable, Sendable {
         var fieldName: String? {
             switch self {
             case .field(let name, _), .number(let name, _): name
+            case .not(.olderThan), .not(.youngerThan): MessageSelection.ageField
             case .not(let condition): condition.fieldName
             case .olderThan, .youngerThan, .text: nil
             }
@@ -50,6 +51,12 @@ package struct MessageSelection: Hashable, Sendable {
     /// The names of the fields that are compared.
     var fieldNames: [String] { conditions.compactMap(\.fieldName) }
 
+    /// Those of the ``fieldNames`` whose conditions are negated.
+    var negatedFieldNames: [String] {
+        conditions.compactMap { if case .not = $0 { $0.fieldName } else { nil } }
+    }
+    static let ageField = "age"
+
     /// The ``text`` with another name in place of one of the ``fieldNames``.
     func text(renaming name: String, to newName: String) -> String {
         let newWords = zip(words, conditions).map { word, condition in
@@ -64,14 +71,14 @@ package struct MessageSelection: Hashable, Sendable {
     /// Selects every message.
     package init() {}
 
-    /// Parses conditions that are separated by spaces. A space between double quotes does not end a condition.
+    /// Parses conditions that are separated by white space, unless that is between double quotes.
     /// - Throws: If a quote is not closed, or a condition is invalid.
     package init(parsing text: String) throws(Problem) {
         var words = [""]
         var isQuoted = false
         for character in text {
             if character == "\"" { isQuoted.toggle() }
-            if character == " ", !isQuoted { words.append("") } else { words[words.count - 1].append(character) }
+            if character.isWhitespace, !isQuoted { words.append("") } else { words[words.count - 1].append(character) }
         }
         if isQuoted { throw Problem(text: "a quote is not closed") }
         self.words = words.filter { !$0.isEmpty }
@@ -80,43 +87,64 @@ package struct MessageSelection: Hashable, Sendable {
 
     /// Parses one condition: `!CONDITION`, `age>2h`, `age<2h`, `NAME>NUMBER`, `NAME=VALUE`, or else text to search for.
     /// A word that begins with a double quote is always text, even if it contains `=`.
-    private static func condition(_ word: Substring) throws(Problem) -> Condition {
-        func unquoted(_ text: Substring) -> String {
-            let isQuoted = text.count > 1 && text.first == "\"" && text.last == "\""
-            return String(isQuoted ? text.dropFirst().dropLast() : text)
-        }
+    ///
+    /// A mistyped condition matches no message, and so its negation would select them all. Whatever looks like one is
+    /// therefore refused.
+    private static func condition(_ word: Substring, isNegated: Bool = false) throws(Problem) -> Condition {
+        if word == "!" { throw Problem(text: "write the condition directly after the !") }
+        if word.first == "!", !word.hasPrefix("!!") { return .not(try condition(word.dropFirst(), isNegated: true)) }
         let agePrefixLength = "age>".count
-        // A lone "!" is not a negation, and neither is a word that begins with "!!".
-        let isNegated = word.count > 1 && word.first == "!" && word.dropFirst().first != "!"
-        if isNegated { return .not(try condition(word.dropFirst())) }
         if word.hasPrefix("age>") { return .olderThan(try parseAge(word.dropFirst(agePrefixLength))) }
         if word.hasPrefix("age<") { return .youngerThan(try parseAge(word.dropFirst(agePrefixLength))) }
-        if let comparison = numericComparison(word) { return comparison }
-        guard word.first != "\"", let equalsSign = word.firstIndex(of: "=") else {
-            return .text(unquoted(word).utf8.map(lowercased))
+
+        let name = String(word.prefix { !"<>=\"".contains($0) })
+        let sign = word.dropFirst(name.count).prefix { "<>=".contains($0) }
+        let operand = word.dropFirst(name.count + sign.count)
+        let isTag = name.isEmpty && sign == "<" && operand.first?.isNumber == false
+        if sign.isEmpty || isTag { return .text(try literal(word, isNegated: isNegated).utf8.map(lowercased)) }
+        if name.isEmpty { throw Problem(text: "'\(word)' has no name before the \(sign)") }
+        if name.hasSuffix("!") {
+            throw Problem(text: "to negate a condition, write !\(name.dropLast())\(sign)\(operand)")
         }
-        let name = String(word[..<equalsSign])
-        let value = unquoted(word[equalsSign...].dropFirst())
-        if name.isEmpty { throw Problem(text: "'\(word)' has no name before the =") }
+        guard sign == "=" else { return try comparison(name, sign, operand) }
+
+        let value = try literal(operand, isNegated: isNegated)
         if name == "reason", !reasons.contains(value) {
             throw Problem(text: "the reason must be one of \(reasons.joined(separator: ", "))")
         }
         return .field(name: name, value: value)
     }
 
-    /// Parses a name, one of `<`, `<=`, `>` and `>=`, and a number. Nil for any other word, such as an XML tag.
-    private static func numericComparison(_ word: Substring) -> Condition? {
-        let name = String(word.prefix { !"<>=\"".contains($0) })
-        let sign = word.dropFirst(name.count).prefix { "<>=".contains($0) }
-        guard !name.isEmpty, let limit = Double(word.dropFirst(name.count + sign.count)), limit.isFinite else {
-            return nil
+    /// The text of a value, without its double quotes.
+    private static func literal(_ text: Substring, isNegated: Bool) throws(Problem) -> String {
+        let isQuoted = text.count > 1 && text.first == "\"" && text.last == "\""
+        if isQuoted { return String(text.dropFirst().dropLast()) }
+        let otherQuotes = "'`‘’‚“”„«»"
+        if text.first.map(otherQuotes.contains) == true {
+            throw Problem(text: "put \(text) in straight double quotes (\"); other quotes would be searched for")
         }
-        return switch sign {
-        case "<": .number(name: name, range: -Double.infinity...limit.nextDown)
-        case "<=": .number(name: name, range: -Double.infinity...limit)
-        case ">": .number(name: name, range: limit.nextUp...Double.infinity)
-        case ">=": .number(name: name, range: limit...Double.infinity)
-        default: nil
+        let looksLikePattern = text.first == "~" || text.contains("*")
+        if isNegated, looksLikePattern {
+            throw Problem(
+                text: "messages cannot be selected by a pattern; to mean exactly this text, write \"\(text)\"")
+        }
+        return String(text)
+    }
+
+    private static func comparison(_ name: String, _ sign: Substring, _ operand: Substring) throws(Problem) -> Condition
+    {
+        let advice = "to search for this text, put it in double quotes"
+        let notASign = Problem(text: "compare with =, <, <=, > or >= instead of \(sign); \(advice)")
+        guard sign.first != "=" else { throw notASign }
+        guard let limit = Double(abbreviated: String(operand)) ?? Double(operand), limit.isFinite else {
+            throw Problem(text: "\(name)\(sign) needs a number, such as 1000 or 1k; \(advice)")
+        }
+        switch sign {
+        case "<": return .number(name: name, range: -Double.infinity...limit.nextDown)
+        case "<=": return .number(name: name, range: -Double.infinity...limit)
+        case ">": return .number(name: name, range: limit.nextUp...Double.infinity)
+        case ">=": return .number(name: name, range: limit...Double.infinity)
+        default: throw notASign
         }
     }
 

@@ -18,12 +18,16 @@ package struct MissingFields: Hashable, Sendable {
     /// Strikes off the fields that the message has. This costs nothing once all have been seen.
     package mutating func look(at message: ReadMessage) {
         hasSeenMessage = true
+        names.removeAll { $0 == MessageSelection.ageField && message.since != nil }
         names.removeAll { message.value(named: $0) != nil }
         for name in names where bodyNames[name] == nil {
             let ending = "." + name.trimmingPrefix(BodyField.root + ".")
             bodyNames[name] = message.bodyFields { $0.hasSuffix(ending) }.first?.name
         }
     }
+
+    /// Whether a negated condition names a field that no message so far has had. No message is selected until one has.
+    package var selectsBlindly: Bool { !names.isEmpty && selection.negatedFieldNames.contains(where: names.contains) }
 
     /// The filter with the body's field in place of the first missing one; nil if no body has a field of that name.
     package var correction: String? {

@@ -61,7 +61,8 @@ package final class ClusterDirectory: Sendable {
         let file = try SystemCall.open(lockPath, O_RDWR | O_CREAT, doing: "opened")
         guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
             SystemCall.close(file)
-            throw StorageError("\(path) is in use. Stop who uses it first, or choose another directory with --data.")
+            throw StorageError(
+                "\(path) is in use. Stop who uses it first, or choose another directory with --data.", isInUse: true)
         }
         return file
     }

@@ -44,7 +44,7 @@ package final class DataDirectory: Sendable {
             close(file)
             throw StorageError(
                 "\(path) is in use by process \(holder.isEmpty ? "?" : holder). Stop it first, or choose another directory "
-                    + "with --data.")
+                    + "with --data.", isInUse: true)
         }
         return file
     }

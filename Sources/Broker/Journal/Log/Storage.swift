@@ -36,7 +36,11 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
     /// The message to show to the user: what is wrong, and what to do about it.
     package let description: String
 
-    package init(_ description: String, isFull: Bool = false) {
+    /// Whether another process is using the directory.
+    package let isInUse: Bool
+
+    package init(_ description: String, isFull: Bool = false, isInUse: Bool = false) {
+        self.isInUse = isInUse
         self.description = description
         self.isFull = isFull
     }

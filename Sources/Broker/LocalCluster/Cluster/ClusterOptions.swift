@@ -10,6 +10,8 @@ package struct ClusterOptions: Sendable {
     package var nodes: Int
     /// Address to listen on.
     package var host: String
+    /// The address of the ports without TLS; nil for ``host``.
+    package var plainHost: String?
     /// The AMQP port of the first node. Node `k` listens on `port + k - 1`. With 0, each node takes any free port; with
     /// nil, there is no plain AMQP port.
     package var port: Int?
@@ -34,6 +36,8 @@ package struct ClusterOptions: Sendable {
         self.allowsFaults = allowsFaults
     }
 
+    package func host(isEncrypted: Bool) -> String { isEncrypted ? host : plainHost ?? host }
+
     /// The names of the nodes, from "warren1@localhost" upwards.
     package var names: [String] { (1...nodes).map { "warren\($0)@localhost" } }
 }
@@ -41,13 +45,14 @@ package struct ClusterOptions: Sendable {
 extension ClusterOptions {
     /// Reserves the ports of the node with this zero-based index. Throws `ListenError` if a port is taken.
     func reservePorts(of index: Int) throws -> [NodePort] {
-        func reserve(_ firstNodePort: Int) throws -> ReservedPort {
+        func reserve(_ firstNodePort: Int, isEncrypted: Bool) throws -> ReservedPort {
             let wantsAnyFreePort = firstNodePort == 0
-            return try ReservedPort(host: host, port: wantsAnyFreePort ? 0 : firstNodePort + index)
+            return try ReservedPort(
+                host: host(isEncrypted: isEncrypted), port: wantsAnyFreePort ? 0 : firstNodePort + index)
         }
         var ports: [NodePort] = []
-        if let port { ports.append(NodePort(reserved: try reserve(port), tls: nil)) }
-        if let amqps { ports.append(NodePort(reserved: try reserve(amqps.number), tls: amqps.tls)) }
+        if let port { ports.append(NodePort(reserved: try reserve(port, isEncrypted: false), tls: nil)) }
+        if let amqps { ports.append(NodePort(reserved: try reserve(amqps.number, isEncrypted: true), tls: amqps.tls)) }
         return ports
     }
 }

@@ -19,9 +19,10 @@ extension RunningServices {
         options.amqps = ports.amqps(management.tls)
         guard options.nodes > 1 else {
             let broker = try await RunningBroker.start(
-                node, host: options.host, port: options.port, amqps: options.amqps, data: options.data,
+                node, host: options.host, plainHost: options.plainHost, port: options.port, amqps: options.amqps,
+                data: options.data,
                 progress: progress)
-            return try await startManagement(of: broker, host: options.host, ports, management)
+            return try await startManagement(of: broker, options, ports, management)
         }
         let reservations = try reserveManagementPorts(ports, options)
         let cluster = try await RunningCluster.start(options, template: node, trouble: trouble, progress: progress)
@@ -32,7 +33,7 @@ extension RunningServices {
     private static func reserveManagementPorts(_ ports: BrokerPorts, _ options: ClusterOptions) throws -> [Reservation]
     {
         try ports.management.map { firstPort, isEncrypted in
-            (ports: try reservePorts(from: firstPort, options), isEncrypted: isEncrypted)
+            (ports: try reservePorts(from: firstPort, isEncrypted: isEncrypted, options), isEncrypted: isEncrypted)
         }
     }
 
@@ -87,14 +88,15 @@ extension RunningServices {
 
     /// Opens the management API of a single node. Stops the node if that fails.
     private static func startManagement(
-        of broker: RunningBroker, host: String, _ ports: BrokerPorts, _ settings: ManagementSettings
+        of broker: RunningBroker, _ options: ClusterOptions, _ ports: BrokerPorts, _ settings: ManagementSettings
     ) async throws -> RunningServices {
         var listeners: [ManagementListener] = []
         do {
             for (port, isEncrypted) in ports.management {
                 listeners.append(
                     try await ManagementListener.start(
-                        broker.endpoint, host: host, port: port, isEncrypted: isEncrypted, settings: settings))
+                        broker.endpoint, host: options.host(isEncrypted: isEncrypted), port: port,
+                        isEncrypted: isEncrypted, settings: settings))
             }
             return RunningServices(broker, listeners)
         } catch {
@@ -105,10 +107,12 @@ extension RunningServices {
 
     /// Reserves a management port for each node, counting up from `first`. If `first` is 0, each node gets any free
     /// port.
-    private static func reservePorts(from first: Int, _ options: ClusterOptions) throws -> [ReservedPort] {
+    private static func reservePorts(from first: Int, isEncrypted: Bool, _ options: ClusterOptions) throws
+        -> [ReservedPort]
+    {
         do {
             return try (0..<options.nodes).map { index in
-                try ReservedPort(host: options.host, port: first == 0 ? 0 : first + index)
+                try ReservedPort(host: options.host(isEncrypted: isEncrypted), port: first == 0 ? 0 : first + index)
             }
         } catch let error as ListenError where error.isTaken {
             throw ManagementListenError(host: error.host, port: error.port, reason: "it is in use", isTaken: true)

@@ -212,27 +212,8 @@ extension FilterValue {
             guard let seconds = text == "0" ? 0 : Int(secondsIn: text) else { return nil }
             self = .number(Double(seconds))
         case .number, .bytes:
-            guard let number = Self.number(text, unit: kind == .bytes ? 1024 : 1000) else { return nil }
+            guard let number = Double(abbreviated: text, unit: kind == .bytes ? 1024 : 1000) else { return nil }
             self = .number(number)
         }
-    }
-
-    /// Parses a decimal number, with at most one of k, M, G and T after it. These suffixes stand for the first four
-    /// powers of `unit`. Returns nil for anything else, including the exponents and hexadecimal that `Double` accepts.
-    private static func number(_ text: String, unit: Double) -> Double? {
-        let suffixes: [Character] = ["k", "m", "g", "t"]
-        var digits = text.lowercased()
-        var scale = 1.0
-        if let last = digits.last, let index = suffixes.firstIndex(of: last) {
-            digits.removeLast()
-            for _ in 0...index { scale *= unit }
-        }
-        let unsigned = digits.hasPrefix("-") ? digits.dropFirst() : digits[...]
-        let maxLength = 18
-        let isPlainDecimal = unsigned.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
-        let hasPointAtEdge = unsigned.first == "." || unsigned.last == "."
-        guard isPlainDecimal, !hasPointAtEdge, unsigned.utf8.count <= maxLength else { return nil }
-        guard let value = Double(digits) else { return nil }
-        return value * scale
     }
 }

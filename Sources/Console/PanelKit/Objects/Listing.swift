@@ -100,8 +100,11 @@ package final class Listing: Sendable {
             do {
                 let filter = try Filter(text, columns: columns, searchesColumns: searchesColumns)
                 return (try filter.passing(all), try filter.undecidedCount(in: all), nil)
-            } catch {
+            } catch let error as FilterError {
+                // The text is still being typed, and cannot be applied.
                 return (all, 0, "\(error)")
+            } catch {
+                return ([], 0, "\(error)")
             }
         }
         filterHelp = Filter.help(columns: columns, searchesColumns: searchesColumns)

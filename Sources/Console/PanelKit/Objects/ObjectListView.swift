@@ -57,7 +57,7 @@ package enum ObjectListView {
     )] {
         let list = state.list
         var parts = listing.arranger.summary(scope, state)
-        if let error = filterError(list.filter, state) { parts = [("not filtered: \(error)", .critical)] }
+        if let error = filterError(list.filter, state) { parts = [("filter failed: \(error)", .critical)] }
         if list.foldedCount > 0, let action = listing.unfolding {
             parts.append(("\(state.keyName(of: action)) shows the \(action.label)", .dim))
         }
@@ -152,6 +152,7 @@ package enum ObjectListView {
             // If the endpoint has a problem, `drawEmpty` shows that instead.
             return state.problem == nil ? "Loading from \(state.monitor.endpoint) …" : ""
         }
+        if let error = state.list.filterError { return "The filter failed: \(error)." }
         if let note = state.list.undecidedNote { return note.capitalizedFirst + "." }
         let filter = state.typedFilter?.text ?? state.list.filter
         func takes(_ value: String) -> Bool { listing.passing([], "\(filter)=\(value)").error == nil }

@@ -127,12 +127,10 @@ package struct DefinitionsComparison: Hashable, Sendable {
             let passwordMayDiffer = user.password != nil || user.passwordHash != stored.passwordHash
             guard passwordMayDiffer else { return }
             // The "login" field says only whether the user has a password.
-            if !request.takesPasswords {
+            if !request.takesPasswords || user.hidesPassword {
                 // Salted hashes differ even for equal passwords, so keep the broker's password.
                 saltedUsers.append(user.name)
-                user.password = nil
-                user.passwordHash = stored.passwordHash
-                user.hashingAlgorithm = stored.hashingAlgorithm
+                user.keepPassword(of: stored)
                 new?.content = .setting(.user(user))
                 new?.fields["login"] = old?.fields["login"]
             } else if old?.fields["login"] == new?.fields["login"] {

@@ -30,7 +30,8 @@ package struct ListedUser: Hashable, Sendable, Encodable {
         let topics = Dictionary(grouping: settings.topicPermissions, by: \.user.exact)
         return settings.users.map { user in
             ListedUser(
-                name: user.name, tags: user.tags, hasPassword: !user.passwordHash.isEmpty, limits: user.limits,
+                name: user.name, tags: user.tags, hasPassword: user.hidesPassword || !user.passwordHash.isEmpty,
+                limits: user.limits,
                 permissions: permissions[user.name.exact] ?? [], topicPermissions: topics[user.name.exact] ?? [])
         }
     }

@@ -59,9 +59,7 @@ package struct UserChange: Hashable, Sendable {
         let tags = keepsTags ? (storedUser?.tags ?? self.tags) : self.tags
         var user = UserInfo(name: name, tags: tags)
         switch password {
-        case .kept:
-            user.passwordHash = storedUser?.passwordHash ?? ""
-            user.hashingAlgorithm = storedUser?.hashingAlgorithm
+        case .kept: user.keepPassword(of: storedUser ?? user)
         case .new(let text): user.password = text
         case .removed: break
         }

@@ -36,6 +36,7 @@ package struct BrokerHistory: Hashable, Sendable {
 
     /// The seconds after which a writer starts a new recording, so that any moment can be read quickly.
     static let segmentTime: Seconds = 900
+    private static let day: Seconds = 86_400
     /// A file counts as at least this large, which also limits the number of files.
     private static let minFileBytes = 10_000
     private static let recordingSuffix = ".jsonl.gz"
@@ -115,19 +116,20 @@ package struct BrokerHistory: Hashable, Sendable {
         return names.sorted(by: >).map { EventFile(path: "\(directory)/\($0)") }
     }
 
-    /// Deletes the oldest files until the history is within its limits. It also deletes the history of any other broker
-    /// that has not been written to for that long. A file that cannot be deleted is tried again next time.
+    /// Deletes the oldest files until the history is within its limits. A file that cannot be deleted is tried again next
+    /// time.
+    ///
+    /// The clock may be wrong, so the newest day of data is never deleted for its age.
     func prune(at now: Double) {
+        let files = Self.files(in: directory).sorted { $0.modifiedAt > $1.modifiedAt }
+        let newestOldTime = files.first { now - $0.modifiedAt > limits.age }?.modifiedAt
+        let hasRecentData = files.contains { now - $0.modifiedAt <= limits.age && now - $0.modifiedAt > Self.day }
+        let keptSince = hasRecentData ? now - limits.age : (newestOldTime ?? now) - Self.day
         var bytes = 0
-        for file in Self.files(in: directory).sorted(by: { $0.modifiedAt > $1.modifiedAt }) {
+        for file in files {
             bytes += max(file.size, Self.minFileBytes)
-            if bytes > limits.bytes || now - file.modifiedAt > limits.age { unlink("\(directory)/\(file.name)") }
-        }
-        let parent = URL(filePath: directory).deletingLastPathComponent().path(percentEncoded: false)
-        for other in Self.files(in: parent) where now - other.modifiedAt > limits.age {
-            let path = "\(parent)/\(other.name)"
-            for file in Self.files(in: path) where now - file.modifiedAt > limits.age { unlink("\(path)/\(file.name)") }
-            rmdir(path)
+            let isExpired = now - file.modifiedAt > limits.age && file.modifiedAt < keptSince
+            if bytes > limits.bytes || isExpired { unlink("\(directory)/\(file.name)") }
         }
     }
 

@@ -5,6 +5,8 @@ package struct UserInfo: Hashable, Sendable, Codable {
     package var password: String?
     /// The salted hash of the password in base64; empty if the user cannot log in with a password.
     package var passwordHash: String
+    /// Whether the user may have a password whose hash was not reported. RabbitMQ 4.4 lists only `has_password`.
+    package var hidesPassword = false
     /// RabbitMQ's name of the hash function, such as "rabbit_password_hashing_sha256"; nil for the broker's default.
     package var hashingAlgorithm: String?
     /// The user's tags, which may be any words. ``EndpointUser/Tag`` lists those that grant rights in the management
@@ -31,15 +33,29 @@ package struct UserInfo: Hashable, Sendable, Codable {
         case hashingAlgorithm = "hashing_algorithm"
     }
 
+    private enum ListedKeys: String, CodingKey { case hasPassword = "has_password" }
+
     /// - Throws: If the name is missing, or a field has the wrong type.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = try container.decode(String.self, forKey: .name)
         password = try container.decodeIfPresent(String.self, forKey: .password)
-        passwordHash = try container.decodeIfPresent(String.self, forKey: .passwordHash) ?? ""
+        let reportedHash = try container.decodeIfPresent(String.self, forKey: .passwordHash)
+        passwordHash = reportedHash ?? ""
+        let hasPassword = try decoder.container(keyedBy: ListedKeys.self).decodeIfPresent(
+            Bool.self, forKey: .hasPassword)
+        hidesPassword = reportedHash == nil && password == nil && hasPassword != false
         hashingAlgorithm = try container.decodeIfPresent(String.self, forKey: .hashingAlgorithm)
         tags = try container.decodeIfPresent(TagList.self, forKey: .tags)?.tags ?? []
         limits = try container.object(.limits)
+    }
+
+    /// Gives the user the stored password of `other`, in place of its own.
+    package mutating func keepPassword(of other: UserInfo) {
+        password = nil
+        passwordHash = other.passwordHash
+        hashingAlgorithm = other.hashingAlgorithm
+        hidesPassword = other.hidesPassword
     }
 }
 

@@ -4,9 +4,9 @@ extension BrokerTrait {
 
     /// The behaviour of its queues was measured, or read in its source code. A newer release gets the traits of the
     /// newest one, but a move there keeps a safety copy.
-    /// - Source: measured on RabbitMQ 3.10, 3.13, 4.0, 4.2 and 4.3, and read in LavinMQ 2.9's source code
+    /// - Source: measured on RabbitMQ 3.10, 3.13, 4.0, 4.2, 4.3 and 4.4.2, and read in LavinMQ 2.9's source code
     package static let measuredQueues = BrokerTrait(
-        rabbitMQ: .since(3, 10).before(4, 4), lavinMQ: .since(2, 0).before(2, 10), warren: .all)
+        rabbitMQ: .since(3, 10).before(4, 5), lavinMQ: .since(2, 0).before(2, 10), warren: .all)
 
     /// It has quorum queues. LavinMQ accepts the type, but creates a classic queue.
     /// - Source: LavinMQ 2.9.1's recorded answers
@@ -88,6 +88,18 @@ extension BrokerTrait {
     /// - Source: findings/delayed-messages-push-out-ready-ones.sh
     package static let limitCountsDelayed = BrokerTrait(rabbitMQ: .since(4, 3))
 
+    /// A `drop-head` limit drops delayed messages too, once no ready ones are left.
+    /// - Source: measured on RabbitMQ 4.4.2
+    package static let limitDropsDelayed = BrokerTrait(rabbitMQ: .since(4, 4))
+
+    /// It closes a connection that has 32 MiB of unsent replies to `basic.get`.
+    /// - Source: measured on RabbitMQ 4.4.2
+    package static let limitsPendingGets = BrokerTrait(rabbitMQ: .since(4, 4))
+
+    /// A channel holds back acks and requeues while its quorum queue is slow to commit, and discards them if it is closed.
+    /// - Source: findings/close-discards-nacks.sh
+    package static let holdsBackSettlements = BrokerTrait(rabbitMQ: .all)
+
     /// Every quorum queue delivers by priority.
     /// - Source: RabbitMQ, "Quorum Queues"
     package static let quorumPriorities = BrokerTrait(rabbitMQ: .since(4, 0))
@@ -158,6 +170,10 @@ extension BrokerTrait {
     /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and on LavinMQ 2.9.1
     package static let topicPermissions = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
+    /// Changing or clearing a permission or a topic permission closes the user's connections to that vhost.
+    /// - Source: measured on RabbitMQ 4.4.2, and read in the source code of 4.3.9
+    package static let permissionsCloseConnections = BrokerTrait(rabbitMQ: .since(4, 3, 9).andSince(4, 4, 2))
+
     /// The connections and channels of a user can be limited.
     /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and on LavinMQ 2.9.1
     package static let userLimits = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
@@ -216,9 +232,9 @@ extension BrokerTrait {
     /// - Source: docs/console/changes.md
     package static let restartableForwarders = BrokerTrait(rabbitMQ: .all)
 
-    /// Only an administrator may start a shovel whose URI has no password. That holds from 4.4.1 on.
+    /// Only an administrator may start a shovel whose URI has no password.
     /// - Source: RabbitMQ 4.4.1's release notes
-    package static let shovelsNeedPasswords = BrokerTrait(rabbitMQ: .since(4, 4))
+    package static let shovelsNeedPasswords = BrokerTrait(rabbitMQ: .since(4, 4, 1))
 
     /// Listing shovels and links requires the `monitoring` tag. LavinMQ requires `policymaker` for shovels, and no tag
     /// for links.

@@ -31,15 +31,24 @@ package struct BrokerTrait: Sendable {
     struct Releases: Sendable {
         private var first = Version.unknown
         private var end: Version?
+        private var gap: Range<Version>?
 
         static let all = Releases()
         static let never = Releases(end: .unknown)
-        static func since(_ major: Int, _ minor: Int) -> Releases { Releases(first: Version(major, minor)) }
+        static func since(_ major: Int, _ minor: Int, _ patch: Int? = nil) -> Releases {
+            Releases(first: Version(major, minor, patch))
+        }
         static func before(_ major: Int, _ minor: Int) -> Releases { all.before(major, minor) }
-        func before(_ major: Int, _ minor: Int) -> Releases { Releases(first: first, end: Version(major, minor)) }
+        func before(_ major: Int, _ minor: Int) -> Releases {
+            Releases(first: first, end: Version(major, minor), gap: gap)
+        }
+        /// For a change that two series got in their patch releases: leaves out the earlier releases of the newer series.
+        func andSince(_ major: Int, _ minor: Int, _ patch: Int) -> Releases {
+            Releases(first: first, end: end, gap: Version(major, minor)..<Version(major, minor, patch))
+        }
 
         func contains(_ version: Version) -> Bool {
-            guard version >= first else { return false }
+            guard version >= first, gap?.contains(version) != true else { return false }
             return end.map { version < $0 } ?? true
         }
     }
