@@ -138,7 +138,7 @@ let client: [Target] = [
     module(
         "Client/Messages",
         [
-            "AMQP", "AMQPClient", "ManagementClient", "ManagementModel", "MessagesModel", "Proxy", "Topology",
+            "AMQP", "AMQPClient", "Basics", "ManagementClient", "ManagementModel", "MessagesModel", "Proxy", "Topology",
             "DequeModule", "NIOCore", "NIOPosix",
         ]),
     module(
@@ -191,7 +191,7 @@ let broker: [Target] = [
 
 /// The vocabulary that the groups above share.
 let model: [Target] = [
-    module("Model/MessagesModel", ["AMQP", "Basics", "ManagementModel", "Topology", "CWarrenZlib"]),
+    module("Model/MessagesModel", ["AMQP", "Basics", "ManagementModel", "Pattern", "Topology", "CWarrenZlib"]),
     module("Model/DrillModel", ["ManagementModel"]),
     module("Model/Topology", ["Basics", "ManagementModel"], flags: small + hot),
     module("Model/ManagementModel", ["Basics", "Pattern"], flags: hot),

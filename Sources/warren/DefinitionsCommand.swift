@@ -5,6 +5,7 @@ import WarrenChanges
 import WarrenConfig
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenRemote
 
 /// `warren definitions`: exports, compares and imports definitions, for scripts.
 struct DefinitionsCommand: Subcommand {
@@ -75,7 +76,9 @@ struct DefinitionsCommand: Subcommand {
         static let configuration = CommandConfiguration(
             abstract: "List the differences, and import them with --yes. No definition is deleted.",
             usage: "warren definitions import [<options>] <address> ... <file>",
-            discussion: "Exits with 1 if any definition from the source is still missing afterwards. \(vhostHelp)")
+            discussion:
+                "Exits with 1 if any definition from the source is still missing afterwards. With a vhost, from --vhost or the context, only that vhost is changed."
+        )
         static let helpPage = HelpPage(
             examples: ["warren definitions import localhost definitions.json --yes": "add what the broker lacks"],
             unusedOptions: [HelpPage.amqp, HelpPage.metrics])
@@ -84,6 +87,7 @@ struct DefinitionsCommand: Subcommand {
         @OptionGroup var source: SourceOptions
         @Flag(help: "Import the differences.") var yes = false
         @Flag(help: "Print what would happen, and change nothing.") var dryRun = false
+        @OptionGroup var risks: AcceptOptions
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
         @OptionGroup var logging: LogOptions
 
@@ -91,19 +95,23 @@ struct DefinitionsCommand: Subcommand {
             let (remote, file) = try source.brokerAndFile(remote, for: .changing)
             try await remote.withEndpoint { endpoint, target in
                 // Without `--yes` the broker is only read, so it may stay locked.
-                let changes = try ShellChanges(at: endpoint, of: target, unlock: unlock, isDryRun: dryRun || !yes)
-                var comparison = try await source.request(file: file, vhost: remote.vhost).compare(with: endpoint)
+                let changes = try ShellChanges(
+                    at: endpoint, of: target, unlock: unlock, accepting: risks.accept, isDryRun: dryRun || !yes)
+                var comparison = try await source.request(file: file, vhost: target.vhost).compare(with: endpoint)
                 Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
                 if dryRun {
-                    if comparison.sentCount > 0 { _ = try await plan(comparison, by: changes) }
+                    let omission = comparison.sentCount > 0 ? try await plan(comparison, by: changes).omission : nil
                     Main.warn("this was a dry run, so nothing was changed")
+                    if let omission { throw omission }
                     if comparison.blockedCount > 0 {
                         throw Failure("definitions that cannot be imported: \(comparison.blockedCount)", .no)
                     }
                     return
                 }
                 if comparison.sentCount > 0 {
-                    guard case .compared(let newComparison) = try await send(comparison, by: changes) else {
+                    let (plan, omission) = try await plan(comparison, by: changes)
+                    guard case .compared(let newComparison) = try await send(plan, by: changes) else {
+                        if let omission { throw omission }
                         if comparison.loginWarning != nil { return print("Imported.") }
                         throw Failure(
                             "imported, but the broker could not be compared again; diff shows the result", .unavailable)
@@ -119,17 +127,16 @@ struct DefinitionsCommand: Subcommand {
 
         /// Plans an import, and prints its warnings.
         private func plan(_ comparison: DefinitionsComparison, by changes: ShellChanges) async throws
-            -> ShellChanges.Plan
+            -> (plan: ShellChanges.Plan, omission: Failure?)
         {
             if let warning = comparison.loginWarning { Main.warn(warning) }
             let plan = try await changes.plan([.importDefinitions(comparison, isFiltered: false)])[0]
             for sentence in plan.radius.effects.sentences { Main.warn(sentence) }
-            return plan
+            return (plan, changes.acceptable([plan]).failure)
         }
 
-        /// Prints the warnings about an import, and sends it if `--yes` was given.
-        private func send(_ comparison: DefinitionsComparison, by changes: ShellChanges) async throws -> OrderResult {
-            let plan = try await plan(comparison, by: changes)
+        /// Sends an import if `--yes` was given.
+        private func send(_ plan: ShellChanges.Plan, by changes: ShellChanges) async throws -> OrderResult {
             guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }
             let result = try await changes.carryOut(plan, isCurrent: true)
             do {

@@ -9,6 +9,7 @@ import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
 import WarrenRemote
+import WarrenTopology
 
 /// `warren messages`: saves, restores and moves the messages of a queue, for scripts.
 struct MessagesCommand: Subcommand {
@@ -71,7 +72,7 @@ struct MessagesCommand: Subcommand {
             abstract: "Publish the messages of a file to a queue. The file is kept.",
             usage: "warren messages restore [<options>] <address> <file> [<queue>]",
             discussion:
-                "An interrupted restore resumes where it stopped, and skips the lines that were restored to the same queue before more were saved."
+                "A restore skips the lines that the same queue has already got from the file, unless you pass --from-line."
         )
         static let helpPage = HelpPage(
             examples: [
@@ -200,8 +201,19 @@ struct MessagesCommand: Subcommand {
         @Flag(help: "Keep no safety copy of messages that the broker could drop.") var noCopy = false
         @Flag(help: "Include messages published over AMQP 1.0 or MQTT, although they lose some fields.")
         var allowConversion = false
+        @Flag(
+            help:
+                "Include messages whose exchange or key must change, although retries or dead letters may then be lost."
+        )
+        var allowReaddressing = false
+        @OptionGroup var risks: AcceptOptions
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
         @OptionGroup(title: "The broker") var remote: EndpointOptions
+
+        var acceptedRisks: [AcceptedRisk] {
+            let flags: [(AcceptedRisk.Kind, Bool)] = [(.lostFields, allowConversion), (.lostRoutes, allowReaddressing)]
+            return risks.accept + flags.filter(\.1).map { AcceptedRisk($0.0) }
+        }
 
         /// The directory for safety copies; nil if none may be made.
         func safetyCopies(of target: RemoteTarget) -> String? {
@@ -272,10 +284,12 @@ struct MessagesCommand: Subcommand {
                 order.count = count ?? order.count
                 order.rate = rate
                 if let problem = order.rateProblem { throw Failure("--rate: \(problem)", .usage) }
-                order.allowsConversion = consent.allowConversion
+
                 order.safetyCopies = consent.safetyCopies(of: broker)
                 let changes = try ShellChanges(
-                    at: endpoint, of: broker, unlock: consent.unlock, isDryRun: consent.dryRun)
+                    at: endpoint, of: broker, unlock: consent.unlock, accepting: consent.acceptedRisks,
+                    isDryRun: consent.dryRun)
+                order.accepted = changes.acceptance.acceptedRisks(for: order.from.name)
                 if !consent.dryRun { try otherBroker?.checkAllowed(unlock: consent.unlock) }
                 try await changes.checkReadiness(for: order)
                 var destination: MessageMover.Destination?
@@ -295,7 +309,10 @@ struct MessagesCommand: Subcommand {
                 if consent.dryRun {
                     let plan = try await changes.mover.plan(order, at: endpoint, to: destination)
                     Main.standardOutput(description(of: plan, heading: heading).map(\.visible).joined(separator: "\n"))
-                    return Main.warn("this was a dry run, so nothing was changed")
+                    let omission = changes.acceptable([(.move(order), BlastRadius(plan))]).failure
+                    Main.warn("this was a dry run, so nothing was changed")
+                    if let omission { throw omission }
+                    return
                 }
 
                 // Report earlier moves whose process was killed, before this move is added to the action log.
@@ -328,7 +345,7 @@ struct MessagesCommand: Subcommand {
             if order.target == .origin, let refusal = try await refusal(of: plan, changes, at: endpoint) {
                 return refusal
             }
-            try await confirm(plan, heading: heading)
+            try await confirm(plan, changes, heading: heading)
             return try await runUntilSignal(plan, changes) {
                 try await carryOut(plan, changes, to: destination, isCurrent: yes) { report throws(EndpointError) in
                     // Plan again unless `--yes` skipped the question, because the broker may have changed meanwhile.
@@ -342,7 +359,7 @@ struct MessagesCommand: Subcommand {
         /// for certain. Stopping at `--count` is not a failure.
         private func failIfIncomplete(_ tally: MoveTally, of order: MoveOrder) throws {
             if tally.atRisk.contains(where: \.wereReturned) { throw Failure("messages may have been dropped", .no) }
-            let reachedCountForCertain = tally.moved >= order.count && tally.unsure == 0
+            let reachedCountForCertain = tally.moved >= order.count && tally.unsure == 0 && !tally.returning.isUnproven
             guard tally.isComplete || reachedCountForCertain else {
                 throw Failure("not all messages were moved", tally.failureStatus)
             }
@@ -352,12 +369,8 @@ struct MessagesCommand: Subcommand {
             let order = plan.order
             let onlyReadsMessages = order.isLook
             let summary = onlyReadsMessages ? "The messages must be read to find their origins." : order.summary
-            var lines = ["\(heading).", summary]
-            if case .file(let file) = order.source, file.firstLine == nil {
-                lines.append(
-                    "If this restore was interrupted, it resumes where it stopped. Use --from-line 1 to restart.")
-            }
-            return lines + MoveNotice(plan).lines
+
+            return ["\(heading).", summary] + MoveNotice(plan).lines
         }
 
         /// The result of sending back if the messages could not be published once they are read; nil if they could.
@@ -372,15 +385,23 @@ struct MessagesCommand: Subcommand {
 
         /// Prints what the move will do, and asks for confirmation. With `--yes` it does not ask, and prints the
         /// description only if there are warnings. `heading` is the first line, which names the queue and the broker.
-        private func confirm(_ plan: MovePlan, heading: String, adding extraLines: [String] = []) async throws {
-            let notice = MoveNotice(plan)
-            let order = plan.order
-            if yes, notice.warnings.isEmpty { return }
-            for line in description(of: plan, heading: heading) + extraLines { Main.standardError(line.visible) }
-            if yes { return }
-            // If messages could be lost, the user must type the queue's name instead of "y".
-            let nameToType = notice.risksLoss ? order.from.name : nil
-            try await Confirmation.ask(typing: nameToType, orFailWith: "no message was moved")
+        /// `readingPlan` is that of a reading which comes first.
+        /// - Throws: If the user declines, or the move has a harm that was not accepted.
+        private func confirm(
+            _ plan: MovePlan, after readingPlan: MovePlan? = nil, _ changes: ShellChanges, heading: String
+        ) async throws {
+            let plans = [plan, readingPlan].compactMap { $0 }
+            let notices = plans.map(MoveNotice.init)
+            let harms = notices.flatMap(\.harms).uniqued(on: \.id)
+            let warnings = notices.flatMap(\.warnings)
+            if !yes || !warnings.isEmpty || !changes.acceptance.omissions(in: harms).isEmpty {
+                let lines = description(of: plan, heading: heading) + harms.map(\.sentence) + warnings
+                for line in lines.uniqued() { Main.standardError(line.visible) }
+            }
+            for harm in changes.acceptance.omissions(in: harms) where harm.alternative == .refusal {
+                throw Failure("\(plan.order.from.name): \(harm.refusal)", .no)
+            }
+            if !yes { try await Confirmation.ask(orFailWith: "no message was moved") }
         }
 
         /// Sends dead letters back to the queues in which they failed. Those queues are named in the message headers,
@@ -400,34 +421,27 @@ struct MessagesCommand: Subcommand {
             if requeueMayDropMessages {
                 // Limit the move to the messages that are ready now, so that the confirmation covers all of them.
                 order.count = min(order.count, try await changes.mover.countReady(in: order.from, at: endpoint))
-                guard order.count > 0 else { return MoveTally() }
+                guard order.count > 0 else {
+                    var tally = MoveTally()
+                    tally.delayed = readingPlan.source?.delayedCount ?? 0
+                    return tally
+                }
                 let plan = try await MovePlan.read(order, at: endpoint)
                 if let refusal = try await refusal(of: plan, changes, at: endpoint) { return refusal }
-                try await confirm(plan, withWarningsOf: readingPlan, heading: heading)
+                try await confirm(plan, after: readingPlan, changes, heading: heading)
                 if !yes { try await changes.reconfirm((.move(order), BlastRadius(plan))) }
                 // The user has confirmed without reviewing where each message goes, and is not asked again.
                 order.isReviewed = false
                 printedWarnings = MoveNotice(plan).warnings
-            } else if !MoveNotice(readingPlan).warnings.isEmpty {
+            } else if !MoveNotice(readingPlan).warnings.isEmpty || !MoveNotice(readingPlan).harms.isEmpty {
                 // Confirm only the reading now. The move gets its own question once the origins are known.
-                try await confirm(readingPlan, heading: heading)
+                try await confirm(readingPlan, changes, heading: heading)
             }
             return try await runUntilSignal(readingPlan, changes) { [order, printedWarnings] in
                 try await ActionLog.standard.logging("read", "queue", order.from, at: [endpoint.address]) {
                     try await readAndSendBack(order, changes, after: printedWarnings, at: endpoint, heading: heading)
                 }
             }
-        }
-
-        /// Asks once for both the move and the reading before it, without repeating the warnings that they share.
-        private func confirm(_ plan: MovePlan, withWarningsOf readingPlan: MovePlan, heading: String) async throws {
-            let moveWarnings = MoveNotice(plan).warnings
-            // Compare by suffix, because the move's version of a warning may begin with an extra sentence.
-            var extraLines = MoveNotice(readingPlan).warnings.filter { readingWarning in
-                !moveWarnings.contains { $0.hasSuffix(readingWarning) }
-            }
-            if !yes { extraLines.append(MoveNotice.onlyQuestion) }
-            try await confirm(plan, heading: heading, adding: extraLines)
         }
 
         /// Reads and holds the messages, sends them back to their origins, and requeues those that are left. If
@@ -438,20 +452,20 @@ struct MessagesCommand: Subcommand {
             at endpoint: RemoteEndpoint,
             heading: String
         ) async throws -> MoveTally {
-            let countToRead = order.look.count
-            let reading = ReadOrder.queue(order.from, count: countToRead, safetyCopies: order.safetyCopies)
-            let source = try await changes.mover.begin(reading, at: endpoint)
+            let source = try await changes.mover.begin(ReadOrder(order.look), at: endpoint)
             let result = await Result {
                 let heldMessages = try await readAllMessages(from: source)
                 let listedOrder = order.listing(heldMessages, waiting: source.hold?.waiting ?? 0)
                 guard listedOrder.count > 0, let holder = source as? any MessageMoving else {
                     var tally = MoveTally()
-                    tally.missingField = MissingFields(of: order.selection, in: heldMessages).clause
+                    let missingFields = MissingFields(of: order.selection, in: heldMessages)
+                    tally.missingField = missingFields.clause
+                    if missingFields.selectsBlindly, !heldMessages.isEmpty { tally.problem = MissingFields.refusal }
                     return tally
                 }
                 let plan = try await MovePlan.read(listedOrder, at: endpoint)
                 if listedOrder.isReviewed {
-                    try await confirm(plan, heading: heading)
+                    try await confirm(plan, changes, heading: heading)
                 } else {
                     for warning in MoveNotice(plan).warnings where !printedWarnings.contains(warning) {
                         Main.standardError(warning.visible)
@@ -463,14 +477,17 @@ struct MessagesCommand: Subcommand {
                 }
             }
             await source.close()
-            let messagesAtRisk = source.hold?.atRisk
-            // Warn here after a cancellation or an error, because the caller then prints no result that would mention
-            // the risk.
+            let hold = source.hold ?? HoldStatus()
+            // Warn here after a cancellation or an error, because the caller then prints no result that would say so.
             let hasFailed = (try? result.get()) == nil
-            let endedEarly = Task.isCancelled || hasFailed
-            if let messagesAtRisk, endedEarly { Main.warn(messagesAtRisk.clause) }
+            if Task.isCancelled || hasFailed {
+                for clause in [hold.atRisk?.clause].compactMap({ $0 }) + hold.returning.clauses { Main.warn(clause) }
+            }
             var tally = try result.get()
-            if let messagesAtRisk { tally.atRisk.append(messagesAtRisk) }
+            if let messagesAtRisk = hold.atRisk { tally.atRisk.append(messagesAtRisk) }
+            tally.returning.add(hold.returning)
+            if tally.moved < count ?? .max { tally.delayed = hold.delayed }
+            if let reason = hold.stopReason { tally.problem = tally.problem ?? order.unreadRest(because: reason) }
             return tally
         }
 

@@ -95,6 +95,8 @@ struct QueuesCommand: Subcommand {
             help: ArgumentHelp("When a message expires, such as 30s or 2h.", valueName: "time"),
             transform: Self.parseTTL)
         var messageTTL: Int?
+        @Flag(help: "Set the limits and the dead-letter queue by a policy, so that applications need no arguments.")
+        var byPolicy = false
         @Flag(help: "The queue does not survive a restart.") var transient = false
         @Flag(help: "Delete the queue when its last consumer leaves.") var autoDelete = false
         @Option(
@@ -137,6 +139,7 @@ struct QueuesCommand: Subcommand {
             options.hasDeadLetterQueue = deadLetterQueue
             options.maxLength = maxLength
             options.messageTTL = messageTTL
+            options.usesPolicy = byPolicy
             options.isDurable = !transient
             options.isAutoDelete = autoDelete
             do {
@@ -193,6 +196,7 @@ struct QueuesCommand: Subcommand {
 
         @Flag(help: "Print what would happen, and change nothing.") var dryRun = false
         @Flag(help: "Do not ask for confirmation. This does not unlock a broker.") var yes = false
+        @OptionGroup var risks: AcceptOptions
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
         @OptionGroup(title: "The broker") var remote: EndpointOptions
 
@@ -211,21 +215,27 @@ struct QueuesCommand: Subcommand {
             ) {
                 endpoint, target in
                 let changes = try ShellChanges(
-                    at: endpoint, of: target, unlock: unlock, isDryRun: dryRun, sharing: reads)
+                    at: endpoint, of: target, unlock: unlock, accepting: risks.accept, isDryRun: dryRun, sharing: reads)
                 let queues = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }.uniqued()
-                let plans = try await SharedReads.use(reads) {
+                let allPlans = try await SharedReads.use(reads) {
                     try await changes.plan(makeOrders(queues, endpoint, target))
                 }
-                let shownPlans = plans.filter { dryRun || asksAlways || !$0.radius.isHarmless }
+                func isShown(_ plan: ShellChanges.Plan) -> Bool { dryRun || asksAlways || !plan.radius.isHarmless }
                 // A harmless plan needs no question, but may still have a weakness to point out.
-                for plan in plans where !shownPlans.contains(where: { $0.order == plan.order }) {
+                for plan in allPlans where !isShown(plan) {
                     for sentence in plan.radius.sideEffectSentences { Main.warn(sentence) }
                 }
-                if dryRun || yes { shownPlans.forEach(changes.show) } else { try await confirm(shownPlans, changes) }
-                if dryRun { return Main.warn("this was a dry run, so nothing was changed") }
-                try await changes.carryOut(
-                    plans, areCurrent: yes || shownPlans.isEmpty,
-                    risk: "a copy may have messages that are still in their queue")
+                if dryRun || yes { allPlans.filter(isShown).forEach(changes.show) }
+                let (plans, omission) = changes.acceptable(allPlans)
+                if dryRun {
+                    Main.warn("this was a dry run, so nothing was changed")
+                } else {
+                    if !yes { try await confirm(plans.filter(isShown), changes) }
+                    try await changes.carryOut(
+                        plans, areCurrent: yes || !plans.contains(where: isShown),
+                        risk: "a copy may have messages that are still in their queue")
+                }
+                if let omission { throw omission }
             }
         }
 

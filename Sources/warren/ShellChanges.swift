@@ -50,6 +50,7 @@ struct ShellChanges: Sendable {
         let endpoint: any Inspecting & Administering
         let mover: (any MessageMoving)?
         let reportProgress: @Sendable (MoveOrder, MoveTally) -> Void
+        var permit = Permit()
     }
 
     /// The one mover of the command, whose progress decides how long a signal waits.
@@ -57,16 +58,19 @@ struct ShellChanges: Sendable {
     private let executor: Executor
     private let progress = MoveProgress()
     private let isDryRun: Bool
+    let acceptance: Acceptance
     /// What the command has read for its plans, if it makes them all before its first change.
     private let reads: SharedReads?
 
     /// `unlock` has the values of `--unlock`.
     /// - Throws: If the broker is locked and this is no dry run, so that no question is asked in vain.
     init(
-        at endpoint: RemoteEndpoint, of target: RemoteTarget, unlock: [String], isDryRun: Bool = false,
+        at endpoint: RemoteEndpoint, of target: RemoteTarget, unlock: [String], accepting risks: [AcceptedRisk],
+        isDryRun: Bool = false,
         sharing reads: SharedReads? = nil
     ) throws(Failure) {
         self.reads = reads
+        acceptance = Acceptance(risks)
         if !isDryRun { try target.checkAllowed(unlock: unlock) }
         mover = target.mover
         let clients = Clients(endpoint: endpoint, mover: mover) { [progress] move, tally in
@@ -104,6 +108,18 @@ struct ShellChanges: Sendable {
         return plans
     }
 
+    /// Names what is left out of each plan for a harm that was not accepted. Returns the plans of which something is left
+    /// to do, and the failure with which the command must end if anything is left out.
+    func acceptable(_ plans: [Plan]) -> (plans: [Plan], failure: Failure?) {
+        let omissions = plans.map { acceptance.omissions(in: $0.radius.harms) }
+        for (plan, harms) in zip(plans, omissions) {
+            for harm in harms { Main.warn((harm.part == nil ? "\(plan.order.title): " : "") + harm.refusal) }
+        }
+        let rest = plans.filter { $0.order.obstacle(in: $0.radius, accepting: acceptance) == nil }
+        guard omissions.contains(where: { !$0.isEmpty }) else { return (rest, nil) }
+        return (rest, Failure(rest.isEmpty ? "nothing was changed" : "a part of the change is left out", .no))
+    }
+
     /// Throws if a move would be refused after its question.
     func checkReadiness(for move: MoveOrder) async throws(Failure) {
         do { try await executor.checkReadiness(for: .move(move)) } catch {
@@ -137,7 +153,7 @@ struct ShellChanges: Sendable {
         // as on a full disk.
         signal(SIGXFSZ, SIG_IGN)
         progress.begin()
-        let order = plan.order.confirmed(after: plan.radius, isCurrent: isCurrent)
+        let order = plan.order.confirmed(after: plan.radius, accepting: acceptance, isCurrent: isCurrent)
         let outcome = await executor.carryOut(order, sharing: isCurrent && isFirst ? reads : nil)
         progress.end()
         if let failure = outcome.logFailure { Main.warn("the result was not logged: \(failure)") }
@@ -156,6 +172,8 @@ struct ShellChanges: Sendable {
         radius.statisticsInterval = plan.radius.statisticsInterval
         Main.standardError(surprise.notice.visible)
         show((surprise.order, radius))
+        let (rest, failure) = acceptable([(surprise.order, radius)])
+        if let failure, rest.isEmpty { throw failure }
         try await ask(about: (surprise.order, radius))
         return (surprise.order, radius)
     }
@@ -167,7 +185,10 @@ struct ShellChanges: Sendable {
     ) async throws -> Value {
         let fullRisk = risksUnsavedMessages ? "up to \(MoveOrder.maxUnsaved) messages may be lost, and \(risk)" : risk
         return try await StopSignals.run(
-            cleaningUpWithin: StopSignals.cleanupTime, else: fullRisk, lastProgress: { mover.lastProgress }, work)
+            cleaningUpWithin: StopSignals.cleanupTime, else: fullRisk, lastProgress: { mover.lastProgress }
+        ) {
+            try await withTaskCancellationHandler(operation: work, onCancel: { mover.hurry() })
+        }
     }
 
     /// Carries out confirmed plans one after another, and prints each result. It stops at a failure or a signal, and

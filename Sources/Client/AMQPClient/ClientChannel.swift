@@ -177,9 +177,9 @@ package final class ClientChannel: @unchecked Sendable {
     }
 
     /// Requeues every unacknowledged delivery of the channel (AMQP 0-9-1 §1.8.3.13: tag 0 means all).
-    package func requeueAll() {
+    package func requeueAll(upTo tag: UInt64 = 0) {
         eventLoop.assertInEventLoop()
-        wire.send(BasicNack(deliveryTag: 0, multiple: true, requeue: true), on: number)
+        wire.send(BasicNack(deliveryTag: tag, multiple: true, requeue: true), on: number)
     }
 
     /// Acknowledges a delivery, or with `multiple` all up to it.
@@ -192,6 +192,20 @@ package final class ClientChannel: @unchecked Sendable {
     package func reject(_ tag: UInt64, requeue: Bool) {
         eventLoop.assertInEventLoop()
         wire.send(BasicReject(deliveryTag: tag, requeue: requeue), on: number)
+    }
+
+    /// Starts a consumer with `no-wait`. Does nothing if the channel has ended.
+    package func consumeWithoutReply(_ queue: String, as tag: String) {
+        eventLoop.assertInEventLoop()
+        if endReason == nil { wire.send(BasicConsume(queue: queue, consumerTag: tag, noWait: true), on: number) }
+    }
+
+    /// The most bytes of properties that one message can have, because they must fit into one frame.
+    package var maxPropertyBytes: Int {
+        eventLoop.assertInEventLoop()
+        let frameOverhead = 8
+        let bytesBeforeProperties = 12
+        return Int(wire.frameMax) - frameOverhead - bytesBeforeProperties
     }
 
     // MARK: Receiving

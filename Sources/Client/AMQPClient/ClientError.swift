@@ -22,6 +22,8 @@ package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     case disconnected
     /// The broker sent something that is not AMQP 0-9-1.
     case protocolViolation(String)
+    /// A queue has not answered in time, although its broker has.
+    case silentQueue(String)
 
     /// The error as one sentence for the user.
     package var description: String {
@@ -35,6 +37,7 @@ package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         case .refused(let code, let text): "the broker refused with \(code): \(text)"
         case .otherCluster(let name): "the broker belongs to another cluster, \(name)"
         case .disconnected: "the broker closed the connection"
+        case .silentQueue(let name): "the queue \(name) does not say how many messages it has"
         case .protocolViolation(let what): "the broker sent \(what)"
         }
     }

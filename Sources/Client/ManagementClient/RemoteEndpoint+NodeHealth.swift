@@ -2,6 +2,7 @@ import Foundation
 import NIOHTTP1
 import Synchronization
 package import WarrenManagementModel
+import WarrenMessagesModel
 
 /// The parts of ``Surveying`` that concern a node itself.
 extension RemoteEndpoint {
@@ -33,31 +34,51 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Counts the refused logins on each node that has a listener (`GET /api/auth/attempts/NODE`). Returns nil if the
-    /// user is known to lack the tag monitoring.
+    /// Counts the refused logins on each node that has a listener. Returns nil if the user is known to lack the tag
+    /// monitoring.
     package func refusedLogins() async throws(EndpointError) -> [RefusedLogins]? {
         guard try await capabilities().user?.has(.monitoring) != false else { return nil }
         var refusals: [RefusedLogins] = []
-        for node in recent.withLock({ $0.overview?.listeningNodes }) ?? [] {
-            do throws(EndpointError) {
-                let counts: [LoginAttempts] = try await get(
-                    "/api/auth/attempts/\(node.percentEncoded)", "the logins of node '\(node)'", tag: "monitoring")
-                refusals += counts.map { RefusedLogins(node: node, protocol: $0.protocol, count: $0.failed) }
-            } catch .notFound {
-                // The node has just stopped, or the broker does not count logins.
+        for node in listeningNodes {
+            refusals += try await logins(on: node).map {
+                RefusedLogins(node: node, protocol: $0.protocol, count: $0.failed)
             }
         }
         return refusals
+    }
+
+    private var listeningNodes: [String] { Array(recent.withLock { $0.overview?.listeningNodes } ?? []) }
+
+    /// `GET /api/auth/attempts/NODE`. Empty if the node has just stopped, or the broker does not count logins.
+    private func logins(on node: String) async throws(EndpointError) -> [LoginAttempts] {
+        do throws(EndpointError) {
+            return try await get(
+                "/api/auth/attempts/\(node.percentEncoded)", "the logins of node '\(node)'", tag: "monitoring")
+        } catch .notFound {
+            return []
+        }
+    }
+}
+
+extension RemoteEndpoint: LoginCounting {
+    package func hasHadAMQP10Logins() async throws(EndpointError) -> Bool {
+        guard try await capabilities().user?.has(.monitoring) != false else { return false }
+        let answers = await listeningNodes.mapAtOnce { node throws(EndpointError) in try await self.logins(on: node) }
+        // A node that does not answer must not prevent a move.
+        let counts = answers.flatMap { (try? $0.get()) ?? [] }
+        return counts.contains { $0.protocol == "amqp10" && $0.succeeded ?? 0 > 0 }
     }
 }
 
 private struct LoginAttempts: Decodable {
     let `protocol`: String
     let failed: Int
+    let succeeded: Int?
 
     enum CodingKeys: String, CodingKey {
         case `protocol`
         case failed = "auth_attempts_failed"
+        case succeeded = "auth_attempts_succeeded"
     }
 }
 

@@ -181,6 +181,7 @@ extension EndpointError {
         case let error as MessageFileError where error.isDiskFailure: self = .diskFailed(reason: error.description)
         case let error as MessageFileError: self = .notBegun(what, reason: error.description)
         case let error as BrokerProof.Unproven: self = .notBegun(what, reason: error.reason)
+        case ClientError.silentQueue: self = .notBegun(what, reason: "\(error)")
         case ClientError.refused(let code, let text):
             self = .refused(what, reason: code == ReplyCode.notFound.rawValue ? text : "\(code) \(text)")
         default: return nil

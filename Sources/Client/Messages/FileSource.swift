@@ -61,7 +61,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         FileManager.default.createPrivateDirectory(file.notes)
         takenFile = TakenFile(path: file.path)
         // If the user has chosen the first line, the notes of earlier restores do not cause any line to be skipped.
-        skipped = takenFile?.restored ?? (file.firstLine == nil ? notes.skippedLines : [])
+        skipped = takenFile?.restored ?? (file.firstLine == nil ? notes.restoredLines : [])
         // A `TakenFile` has its own record of the restored lines, so the progress note is ignored.
         let resumeLine = takenFile == nil ? notes.nextLine : nil
         firstLine = max(1, file.firstLine ?? resumeLine ?? 1)

@@ -30,32 +30,40 @@ extension MessageMover: QueuePurging {
         return try result.get()
     }
 
-    package func lengths(of queues: [QueueID], at endpoint: any Inspecting) async -> [QueueID: QueueLength] {
+    package func lengths(of queues: [QueueID], at endpoint: any Inspecting) async throws(EndpointError) -> [QueueID:
+        QueueLength]
+    {
         var lengths: [QueueID: QueueLength] = [:]
         for (vhost, ids) in Dictionary(grouping: queues.filter { $0.name.amqpProblem == nil }, by: \.vhost.exact) {
             guard let (connection, channel) = await promptChannel(in: vhost.wrappedValue, at: endpoint) else {
                 continue
             }
             let counting = Task { await Self.lengths(of: ids, on: channel, of: connection) }
-            lengths.merge(await counting.value(within: Self.purgePatience) ?? [:]) { $1 }
+            let answers = await counting.value(within: Self.purgePatience)
             await connection.close()
+            if Task.isCancelled { throw .cancelled }
+            guard let answers else {
+                throw .notBegun("the change", reason: "the queues do not say how many messages they have")
+            }
+            lengths.merge(try answers.get()) { $1 }
         }
         return lengths
     }
 
     private static func lengths(of queues: [QueueID], on firstChannel: ClientChannel, of connection: ClientConnection)
-        async -> [QueueID: QueueLength]
+        async -> Result<[QueueID: QueueLength], EndpointError>
     {
         var lengths: [QueueID: QueueLength] = [:]
         var channel = firstChannel
         for id in queues {
-            lengths[id] = try? await channel.count(id.name)
-            guard lengths[id] == nil else { continue }
-            // A refusal has closed the channel.
-            guard let nextChannel = try? await connection.openChannel() else { break }
-            channel = nextChannel
+            do throws(ClientError) { lengths[id] = try await channel.count(id.name) } catch {
+                if case .silentQueue = error { return .failure(.notBegun("the change", reason: "\(error)")) }
+                // A refusal has closed the channel.
+                guard let nextChannel = try? await connection.openChannel() else { break }
+                channel = nextChannel
+            }
         }
-        return lengths
+        return .success(lengths)
     }
 
     /// A channel on a proven connection; nil if there is none within ``connectionPatience``, and for the broker in this
@@ -106,22 +114,5 @@ extension MessageMover: QueuePurging {
         } catch {
             return .failure(.unreachable("AMQP", reason: .connectionClosed))
         }
-    }
-}
-
-extension Task where Failure == Never {
-    /// The task's value; nil if it takes too long, or if the caller is cancelled. The task is then cancelled but not
-    /// awaited, because it may be waiting for a socket.
-    fileprivate func value(within limit: Duration) async -> Success? {
-        let (values, continuation) = AsyncStream<Success>.makeStream()
-        Task<Void, Never> { continuation.yield(await value) }
-        let timer = Task<Void, any Error> {
-            try await Task<Never, Never>.sleep(for: limit)
-            continuation.finish()
-        }
-        defer { timer.cancel() }
-        for await value in values { return value }
-        cancel()
-        return nil
     }
 }

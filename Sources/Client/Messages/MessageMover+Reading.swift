@@ -17,10 +17,12 @@ extension MessageMover: MessageReading {
             return try await connect("the tail", to: order.exchange, at: endpoint, isStream: false) {
                 try await ExchangeTail.begin(order, plan, into: Inbox($0), at: endpoint)
             }
-        case .queue(let id, let count, let safetyCopies):
-            let plan = try await MovePlan.read(.look(at: id, count: count, safetyCopies: safetyCopies), at: endpoint)
+        case .queue(let id, let count, let safetyCopies, let accepted):
+            var look = MoveOrder.look(at: id, count: count, safetyCopies: safetyCopies)
+            look.accepted = accepted
+            let plan = try await MovePlan.read(look, at: endpoint)
             return try await connect("the reading", to: id, at: endpoint, isStream: false) {
-                try await QueueHold(plan, on: $0, mover: self)
+                try await QueueHold(plan, on: $0, mover: self, at: endpoint)
             }
         case .file(let path, _, let selection):
             do { return try FileSearch(path: path, only: selection) } catch {

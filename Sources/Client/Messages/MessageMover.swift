@@ -16,7 +16,7 @@ package import WarrenMessagesModel
 /// A new place to move messages from or to is a ``MoveSource`` or a ``MoveTarget``. ``MoveRun`` joins the two, and
 /// ``MoveLedger`` decides when a message may leave. Only `QueueRules` knows what a queue does with a message, and
 /// `QueueBehaviour` applies that to one. `MovePlan` asks it for an order, `MoveRouter` addresses each message,
-/// `MoveNotice` tells the user, and ``SafetyCopy`` saves what could be dropped.
+/// `MoveNotice` tells the user, and ``SourceQueue`` protects the messages that stay.
 package final class MessageMover: MessageMoving {
     /// Returns the broker's AMQP addresses. Called for each move, because nodes come and go.
     package typealias Addresses = @Sendable () async throws(EndpointError) -> [AMQPURI]
@@ -41,7 +41,9 @@ package final class MessageMover: MessageMoving {
     /// When a purge last waited in vain for a proven connection.
     let purgeTimedOutAt = Mutex<ContinuousClock.Instant?>(nil)
     let progressClock = ProgressClock()
+    let isInHurry = Atomic(false)
     package var lastProgress: ContinuousClock.Instant? { progressClock.latest }
+    package func hurry() { isInHurry.store(true, ordering: .relaxed) }
     private let fallback: (any MessageMoving)?
 
     /// Creates a mover that uses the first of the `addresses` that answers, or `fallback` if none does. A vhost in an
@@ -106,7 +108,7 @@ package final class MessageMover: MessageMoving {
         }
         do throws(EndpointError) {
             let movePlan = try await MovePlan.read(order, at: endpoint)
-            return try await run(movePlan, at: endpoint, hold: nil, to: nil, report: report)
+            return try await run(movePlan, at: endpoint, to: nil, report: report)
         } catch let failure {
             // The fallback stands in only if AMQP is unavailable, and only to move from a queue to a broker.
             let isFromQueueToBroker = order.source == .queue && order.publishes
@@ -125,7 +127,7 @@ package final class MessageMover: MessageMoving {
         _ plan: MovePlan, at endpoint: any Inspecting, to destination: Destination?,
         report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        try await run(plan, at: endpoint, hold: nil, to: destination, report: report)
+        try await run(plan, at: endpoint, to: destination, report: report)
     }
 
     /// Reads the source and the target of an order, and plans the move. `other` is the target's broker and vhost, or
@@ -139,10 +141,12 @@ package final class MessageMover: MessageMoving {
     /// Opens the connections that a plan needs, carries out the move, and closes the connections again.
     ///
     /// - Parameters:
-    ///   - hold: The hold through which listed messages are acknowledged; nil if they are not held.
+    ///   - holder: Nil unless the order lists messages that are held.
     ///   - otherBroker: The target's broker and vhost; nil if they are the source's.
+    ///   - sharedLift: That of a hold on the same queue, which removes its policy itself.
     func run(
-        _ plan: MovePlan, at endpoint: any Inspecting, hold: QueueHold?, to otherBroker: Destination?,
+        _ plan: MovePlan, at endpoint: any Inspecting, holder: Holder? = nil, to otherBroker: Destination?,
+        sharing sharedLift: LimitLift? = nil,
         report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
         let order = plan.order
@@ -152,12 +156,17 @@ package final class MessageMover: MessageMoving {
         let ownBroker = Destination(self, at: endpoint, vhost: order.from.vhost)
         var consuming: MoveRun.End?
         var publishing: MoveRun.End?
+        let lift = sharedLift ?? LimitLift(for: plan, at: endpoint)
         let result: Result<MoveTally, EndpointError>
         do {
             if order.source == .queue { consuming = try await Self.connect(to: ownBroker, on: loop) }
             if order.publishes { publishing = try await Self.connect(to: otherBroker ?? ownBroker, on: loop) }
+            var queue: SourceQueue?
+            if let consuming {
+                queue = try await SourceQueue(plan, on: consuming.connection, lift: lift, mover: self, at: endpoint)
+            }
             let run = try await MoveRun.prepare(
-                plan, consuming: consuming, hold: hold, publishing: publishing, on: loop, clock: progressClock,
+                plan, from: queue, holder: holder, publishing: publishing, on: loop, clock: progressClock,
                 report: report)
             result = .success(await run.run())
         } catch {
@@ -165,7 +174,9 @@ package final class MessageMover: MessageMoving {
                 EndpointError(ending: "the move", error) ?? .unreachable("AMQP", reason: .init(amqp: error)))
         }
         for end in [consuming, publishing] { await end?.connection.close() }
-        return try result.get()
+        var tally = try result.get()
+        if sharedLift == nil { tally.returning.remainingPolicy = await lift.remove(countingWith: self) }
+        return tally
     }
 
     /// Connects to the first address of a broker that answers. A refusal or a failed ``BrokerProof`` is thrown at once,

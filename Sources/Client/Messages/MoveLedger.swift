@@ -19,6 +19,7 @@ struct MoveLedger {
         case onItsWay
         /// The broker returned the message as unroutable.
         case returned
+        case oversized
         /// The target nacked the message.
         case refused
         /// It is unknown whether the target has the message.
@@ -73,9 +74,6 @@ struct MoveLedger {
     /// The number of messages that are being moved or have been moved.
     private(set) var taken = 0
 
-    /// Whether deliveries are held that must be requeued.
-    var holdsAny: Bool { lowestHeldTag != nil }
-
     /// Records that a delivery stays in its queue, and is held until the end of the move. `reason` is nil if it arrived
     /// after the move had taken enough messages.
     mutating func hold(_ tag: UInt64, _ reason: StayReason?) {
@@ -101,6 +99,13 @@ struct MoveLedger {
         }
         markAsStaying(position, .returned)
         return true
+    }
+
+    /// Records that the target has refused the only unanswered message for its size. Returns the acknowledgements to send.
+    mutating func recordOversized() -> [Acknowledgement] {
+        guard let position = published.lastIndex(where: \.isWaiting) else { return [] }
+        markAsStaying(position, .oversized)
+        return recordConfirm(firstSequence + UInt64(position), multiple: false, isAck: true)
     }
 
     /// Records that it is unknown whether the target has the unconfirmed messages. They stay in their source queue even
@@ -200,6 +205,7 @@ struct MoveLedger {
         lowestHeldTag = min(lowestHeldTag ?? message.tag, message.tag)
         // A refused message is not counted here. It ends the whole move instead; see `isRefused`.
         if message.state == .returned { tally.staying[.unroutable, default: 0] += 1 }
+        if message.state == .oversized { tally.staying[.tooLarge, default: 0] += 1 }
         if message.state == .unsure { tally.unsure += 1 }
     }
 }

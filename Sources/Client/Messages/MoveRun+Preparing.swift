@@ -16,21 +16,36 @@ extension MoveRun {
     /// Checks both ends of a move and measures its target. No message is touched yet.
     ///
     /// - Parameters:
-    ///   - consuming: The connection to the source, on `loop`. It is needed if the source is a queue.
+    ///   - queue: The source, on `loop`, if it is a queue.
     ///   - publishing: The connection to the target, on `loop`. It is needed if the target is a broker.
     /// - Throws: A `ClientError` if the broker refuses, a `MessageFileError`, or an `EndpointError` if a limited target
     ///   cannot be measured.
     static func prepare(
-        _ plan: MovePlan, consuming: End?, hold: QueueHold?, publishing: End?, on loop: any EventLoop,
+        _ plan: MovePlan, from queue: SourceQueue?, holder: Holder?, publishing: End?, on loop: any EventLoop,
+        clock: ProgressClock, report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws -> MoveRun {
+        let safety = try queue?.safety ?? SafetyCopy(plan)
+        do {
+            return try await prepare(
+                plan, from: queue, holder: holder, publishing: publishing, safety: safety, on: loop, clock: clock,
+                report: report)
+        } catch {
+            // This removes the empty file.
+            _ = await safety.finish()
+            throw error
+        }
+    }
+
+    private static func prepare(
+        _ plan: MovePlan, from queue: SourceQueue?, holder: Holder?, publishing: End?, safety: SafetyCopy,
+        on loop: any EventLoop,
         clock: ProgressClock, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws -> MoveRun {
         var order = plan.order
         var target: any MoveTarget = NoTarget(on: loop)
         var publishingState: Publishing?
         if let publishing { (target, publishingState) = try await prepareTarget(of: plan, at: publishing) }
-        let channel = try await consuming?.connection.openChannel()
-        let countsAtStart = try await channel?.count(order.from.name)
-        if let readyCount = countsAtStart?.ready {
+        if let readyCount = queue?.start.ready {
             // Move at most the messages that are ready now. Otherwise the move might never end, because moved messages
             // may fail at the target and come back, and publishers may keep adding new ones.
             order.count = min(order.count, readyCount)
@@ -48,22 +63,18 @@ extension MoveRun {
             // If the source is the temporary queue of a conversion, the file names the original queue instead.
             target = FileTarget(writer, from: ConversionNames(order.from).queue, on: loop)
         }
-        let safety = try SafetyCopy(plan)
         let source: any MoveSource
         let readsInRounds = plan.limitsUnsavedMessages || plan.mustSampleMessages || order.rate != nil
-        if let channel, let countsAtStart, readsInRounds {
-            source = RoundSource(order, plan, on: channel, safety: safety, start: countsAtStart)
-        } else if let channel, let countsAtStart {
-            let mayBeAutoDelete = plan.source?.isAutoDelete != false
-            source = QueueSource(
-                order, on: channel, isAutoDelete: mayBeAutoDelete, safety: safety, start: countsAtStart)
+        if let queue {
+            source = readsInRounds ? RoundSource(order, from: queue) : QueueSource(order, from: queue)
         } else if case .file(let file) = order.source {
             source = try FileSource(file, order, target: publishing?.endpoint.address ?? "", on: loop)
         } else {
-            source = ListedSource(order.listed, heldBy: hold, on: loop)
+            source = ListedSource(order.listed, heldBy: holder, on: loop)
         }
         return MoveRun(
-            order, plan, from: source, to: target, publishing: publishingState, safety: safety, on: loop, clock: clock,
+            order, plan, from: source, reading: queue, to: target, publishing: publishingState, safety: safety,
+            on: loop, clock: clock,
             report: report
         )
     }
@@ -80,8 +91,8 @@ extension MoveRun {
         return (freeSlots, room.reasonToStop(at: queue.queue, capacity))
     }
 
-    /// Opens the channels to the target broker, checks that the target queue exists, and measures that queue if it has
-    /// a limit. Returns the target, and what the run must know to publish to it.
+    /// Opens the channels to the target broker, and measures the target queue if it has a limit.
+    /// Returns the target, and what the run must know to publish to it.
     private static func prepareTarget(of plan: MovePlan, at end: End) async throws -> (BrokerTarget, Publishing) {
         let channel = try await end.connection.openChannel()
         let meter = QueueMeter(channel: try await end.connection.openChannel(), endpoint: end.endpoint)
@@ -89,7 +100,7 @@ extension MoveRun {
         var room = TargetRoom(
             source: isSourceInTargetVhost ? plan.order.from.name : nil, fillsIdleQueues: plan.refillsQueue)
         if let queue = plan.targetQueue {
-            try await channel.call(QueueDeclare(queue: queue.queue.name, passive: true))
+            // The plan has seen that the queue exists. Asking it would require a permission for it.
             // A queue that drops messages at once has room for none, so it need not be measured.
             if let capacity = plan.capacity(of: queue), !capacity.dropsAtOnce {
                 let request = room.fullMeasurement(of: queue.queue, capacity)
@@ -103,7 +114,7 @@ extension MoveRun {
         let managementUser = try? await end.endpoint.capabilities().user
         let isImpersonator = managementUser?.isImpersonator == true && managementUser?.name == user
         return (
-            BrokerTarget(channel),
+            BrokerTarget(channel, of: end.connection),
             Publishing(
                 user: user, isImpersonator: isImpersonator, room: room, meter: meter,
                 probe: PermissionProbe(on: end.connection))

@@ -26,6 +26,7 @@ final class MoveRun: @unchecked Sendable {
     /// While a permission check is running, up to this many bytes of messages are read ahead, so that the next check
     /// can cover many routing keys at once.
     private static let maxReadAheadBytes = 4 << 20
+    private static let maxNamedMessages = 3
     /// The cache of checked permissions is emptied when it grows beyond this size.
     private static let maxCheckedPermissions = 100_000
 
@@ -61,6 +62,8 @@ final class MoveRun: @unchecked Sendable {
     /// (``MovePlan/notableTexts``). Nil if the properties of every message are decoded.
     private let notableTexts: [[UInt8]]?
     private let source: any MoveSource
+    /// Nil unless the source reads a queue.
+    private let queue: SourceQueue?
     private let target: any MoveTarget
     private let loop: any EventLoop
     private let report: @Sendable (MoveTally) -> Void
@@ -76,7 +79,7 @@ final class MoveRun: @unchecked Sendable {
     /// The target whose policies have become stricter during the move.
     private var stricterTarget: MovePlan.StricterTarget?
     /// When the first delivery was held until the end of the move.
-    private var heldSince: NIODeadline?
+    private var heldSince: ContinuousClock.Instant?
     private let clock: ProgressClock
     /// The latest activity and the source's bytes at the last tick.
     private var lastSeen: (activityAt: NIODeadline, bytes: Int)?
@@ -109,21 +112,27 @@ final class MoveRun: @unchecked Sendable {
     /// The deliveries that must wait, because too many messages are unsettled, the target is full, or a permission is
     /// being checked.
     private var postponed = Deque<(delivery: KeptDelivery, message: ReadMessage)>()
-    private var received = 0
+    /// The deliveries that wait for a message with each field that the selection negates.
+    private var undecided: [(delivery: KeptDelivery, message: ReadMessage)] = []
+    private var undecidedBytes = 0
+    private var trial = BodyTrial()
+    /// See ``MoveTally/oversized``.
+    private var oversized: [String] = []
     /// The number of dead letters that were sent back to each origin queue.
     private var destinations: [ExactName: Int] = [:]
     private var reported: MoveTally?
     private var waiter: (isOver: @Sendable () -> Bool, continuation: CheckedContinuation<Void, Never>)?
-    /// A reused buffer for the encoded properties of the message that is being published.
-    private var properties = WireWriter()
+    private var properties = PropertyRewriter()
 
     init(
-        _ order: MoveOrder, _ plan: MovePlan, from source: any MoveSource, to target: any MoveTarget,
+        _ order: MoveOrder, _ plan: MovePlan, from source: any MoveSource, reading queue: SourceQueue?,
+        to target: any MoveTarget,
         publishing: Publishing?, safety: SafetyCopy, on loop: any EventLoop, clock: ProgressClock,
         report: @escaping @Sendable (MoveTally) -> Void
     ) {
         self.order = order
         self.source = source
+        self.queue = queue
         self.target = target
         self.publishing = publishing
         self.loop = loop
@@ -193,15 +202,13 @@ final class MoveRun: @unchecked Sendable {
         // process ends are at both places.
         await onLoop { [self] in acknowledge(ledger.releaseAcknowledgements()) }
         await wait { [self] in ledger.unanswered == 0 || shouldGiveUpOnConfirms }
-        let heldCount: Int = await onLoop { [self] in
+        let heldSince = await onLoop { [self] in
             acknowledge(ledger.releaseAcknowledgements())
-            // While a confirm is missing, nothing is requeued here. Closing the connection requeues what is left.
-            guard ledger.unanswered == 0, ledger.holdsAny else { return 0 }
-            // A copy acknowledges nothing, so all of its messages go back.
-            let isCopy = order.keeps
-            return isCopy ? received : received - ledger.tally.moved
+            // A confirm that arrives from now on finds its message requeued.
+            ledger.abandon()
+            return self.heldSince ?? .now
         }
-        try await source.end(puttingBack: heldCount, safety)
+        try await source.end(heldSince: heldSince, for: self)
     }
 
     // MARK: Permissions
@@ -339,21 +346,29 @@ final class MoveRun: @unchecked Sendable {
     /// A snapshot of the run's progress, from which a source decides whether to ask for more messages.
     var progress: Progress {
         loop.preconditionInEventLoop()
+        var tally = ledger.tally
+        tally.seen += undecided.count
+        if !undecided.isEmpty { tally.staying[.unselected, default: 0] += undecided.count }
         return Progress(
-            tally: ledger.tally, taken: ledger.taken, unanswered: ledger.unanswered, lastActivityAt: lastActivityAt)
+            tally: tally, taken: ledger.taken, unanswered: ledger.unanswered, lastActivityAt: lastActivityAt)
     }
 
     /// Called by the source for each message. Passes the message on or holds it, or postpones it if it must wait.
     func receive(_ delivery: ClientChannel.Delivery) {
         loop.preconditionInEventLoop()
-        received += 1
         bytesReadSinceCheckBegan += delivery.body.count
         let message = read(delivery.message)
-        // Any delivery from a queue may end up being requeued, so save a copy if requeueing could lose it.
-        if order.source == .queue {
-            // A move that keeps the originals holds every delivery until it ends.
-            safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
+        // A move that keeps the originals holds every delivery until it ends.
+        if order.keeps { heldSince = heldSince ?? .now }
+        queue?.record(delivery, message, isHeld: order.keeps)
+        if isTaking, router.selectsBlindly(after: message) {
+            undecided.append((KeptDelivery(delivery), message))
+            undecidedBytes += delivery.body.count
+            heldSince = heldSince ?? .now
+            lastActivityAt = .now()
+            return
         }
+        if !undecided.isEmpty { postponed.append(contentsOf: exchange(&undecided, with: [])) }
         let isBackedUp = mustPause || !postponed.isEmpty
         let mustWait = isTaking && isBackedUp
         let isHandled = !mustWait && passOnOrHold(delivery, message)
@@ -385,7 +400,23 @@ final class MoveRun: @unchecked Sendable {
         guard !isFinished else { return }
         lastActivityAt = .now()
         acknowledge(ledger.recordConfirm(number, multiple: multiple, isAck: isAck))
+        if ledger.unanswered == 0 { trial.recordAnswers() }
         if ledger.isRefused { end(because: "the target rejects messages; it may be full") }
+    }
+
+    /// Called when the target has closed its channel over a message. Returns false if it is unknown which one that was.
+    func handleRefusalOfSoleMessage() -> Bool {
+        loop.preconditionInEventLoop()
+        guard !isFinished, let (position, bytes) = trial.recordRefusal() else { return false }
+        lastActivityAt = .now()
+        heldSince = heldSince ?? .now
+        nameOversized(at: position, "a body of \(bytes.counting("byte"))")
+        acknowledge(ledger.recordOversized())
+        return true
+    }
+
+    private func nameOversized(at position: Int, _ size: String) {
+        if oversized.count < Self.maxNamedMessages { oversized.append("message \(position.grouped), with \(size)") }
     }
 
     /// Handles a published message that the broker has returned. Ends the move if it cannot tell which message it is.
@@ -415,7 +446,10 @@ final class MoveRun: @unchecked Sendable {
         loop.preconditionInEventLoop()
         guard !isFinished else { return }
         while !mustPause, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
-            next.withDelivery { if passOnOrHold($0, message) { postponed.removeFirst() } }
+            var isHandled = false
+            next.withDelivery { isHandled = passOnOrHold($0, message) }
+            guard isHandled else { break }
+            postponed.removeFirst()
         }
         source.supply(self)
         watchTarget()
@@ -469,6 +503,7 @@ final class MoveRun: @unchecked Sendable {
 
     /// Whether the next message must wait: for confirms, for a reading of the target's policies, or for its turn.
     private var mustPause: Bool {
+        if trial.candidate != nil || target.isReopening { return true }
         if isWindowFull || stricterTarget != nil || publishing?.watch.mustWait == true { return true }
         return !isStopped && pace?.isAhead(at: .now()) == true
     }
@@ -501,7 +536,7 @@ final class MoveRun: @unchecked Sendable {
     /// move had already taken enough messages.
     private func hold(_ delivery: ClientChannel.Delivery, _ message: ReadMessage, because reason: StayReason?) {
         ledger.hold(delivery.tag, reason)
-        heldSince = heldSince ?? .now()
+        heldSince = heldSince ?? .now
         if order.source == .queue {
             safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: true))
         }
@@ -514,6 +549,8 @@ final class MoveRun: @unchecked Sendable {
             let isDoneTaking = !isTaking || ledger.taken >= order.count || isHoldLimitReached || hasSeenAll
             if isDoneTaking {
                 hold(delivery, message, because: nil)
+            } else if mustWaitForTrial(delivery, message) {
+                return false
             } else if let reasonToStay = try passOn(delivery, message) {
                 hold(delivery, message, because: reasonToStay)
                 // Tell the source that a retry would not move this message either.
@@ -529,6 +566,16 @@ final class MoveRun: @unchecked Sendable {
         lastActivityAt = .now()
         return true
     }
+
+    /// Whether a message must be published alone, and others are still unconfirmed.
+    private func mustWaitForTrial(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) -> Bool {
+        guard publishing != nil, ledger.unanswered > 0, trial.isUntried(bytes: bodyBytes(of: delivery)) else {
+            return false
+        }
+        return order.selection.matches(message)
+    }
+
+    private func bodyBytes(of delivery: ClientChannel.Delivery) -> Int { order.body?.count ?? delivery.body.count }
 
     /// Handles a delivery that does not fit into the target, and ends the move if waiting for room is hopeless. Returns
     /// true if a retry has dealt with the delivery, and false if it must be postponed.
@@ -598,15 +645,19 @@ final class MoveRun: @unchecked Sendable {
         }
         let header = delivery.message.header
         if try hasForbiddenUserID(header) { return .foreignUser }
-        let blindCopyBytes = try rewriteProperties(of: header, message, for: placement)
-        // The broker removes the `BCC` header, so that takes no room in the queue.
-        let storedPropertyBytes = properties.count - blindCopyBytes
+        try properties.rewrite(header, of: message, for: placement, order)
+        let position = ledger.tally.seen + 1
+        guard properties.bytes.count <= target.maxPropertyBytes else {
+            nameOversized(at: position, "\(properties.bytes.count.counting("byte")) of headers")
+            return .tooLarge
+        }
+        let bodyBytes = bodyBytes(of: delivery)
         shortage = publishing?.room.reserve(
-            in: placement.limits, propertyBytes: storedPropertyBytes,
-            bodyBytes: order.body?.count ?? delivery.body.count)
+            in: placement.limits, propertyBytes: properties.storedCount, bodyBytes: bodyBytes)
         guard shortage == nil else { return nil }
         safety.add(delivery, whenAdded: router.plan.losses(adding: message, at: placement), to: placement.queues)
         recordForTally(placement)
+        if publishing != nil, trial.isUntried(bytes: bodyBytes) { trial.begin((position, bodyBytes)) }
         publish(delivery, at: placement)
         return nil
     }
@@ -645,39 +696,6 @@ final class MoveRun: @unchecked Sendable {
         if let body = order.body { body.withUnsafeBytes(put) } else { put(delivery.body) }
     }
 
-    /// Writes the properties to publish into ``properties``. Returns the size of the added `BCC` header, which the
-    /// broker removes before it stores the message.
-    private func rewriteProperties(
-        of header: UnsafeRawBufferPointer, _ message: ReadMessage, for placement: Placement
-    ) throws(WireError) -> Int {
-        var added = FieldTable()
-        // A dead letter that is sent back to its origin has its death headers moved into a single new header.
-        let deaths =
-            order.target == .origin
-            ? message.properties.headers?.pairs.filter { ReadMessage.isDeathHeader($0.name) } : nil
-        if let deaths, !deaths.isEmpty { added[MoveOrder.previousDeathsHeader] = .table(FieldTable(deaths)) }
-        let movesDeathHeaders = !added.isEmpty
-        let change = movesDeathHeaders ? HeaderChange.forSendingBack : HeaderChange.forRepublishing
-        // A conversion moves the message twice. Record its original exchange, which the first move replaces.
-        let isToTemporaryQueue = order.conversionLeg == .out
-        if isToTemporaryQueue { added[MoveOrder.originalExchangeHeader] = .string(message.originalExchange) }
-        let keys = placement.blindCopies
-        if !keys.isEmpty { added["BCC"] = .array(keys.map(FieldValue.bytes)) }
-        properties.reset()
-        try ContentHeader.rewriteProperties(of: header, into: &properties, adding: added, change)
-        return Self.blindCopyHeaderBytes(for: keys)
-    }
-
-    /// The encoded size of a `BCC` header with these keys; 0 if there are none, because no header is added then.
-    private static func blindCopyHeaderBytes(for keys: [RoutingKey]) -> Int {
-        guard !keys.isEmpty else { return 0 }
-        // The header's name takes 4 bytes: one for its length, and "BCC". The array and each key in it begin with a
-        // 1-byte type and a 4-byte length.
-        let nameBytes = 4
-        let typeAndLengthBytes = 5
-        return keys.reduce(nameBytes + typeAndLengthBytes) { $0 + typeAndLengthBytes + $1.count }
-    }
-
     /// A hash that identifies a message if the broker returns it. Nil unless the target is an exchange, because only an
     /// exchange may return some messages and route others.
     private func fingerprint(_ key: RoutingKey, _ properties: UnsafeRawBufferPointer, _ body: UnsafeRawBufferPointer)
@@ -709,6 +727,12 @@ final class MoveRun: @unchecked Sendable {
     private func stopTaking() {
         isTaking = false
         ledger.holdAcknowledgements()
+        if !undecided.isEmpty {
+            problem = problem ?? MissingFields.refusal
+        }
+        for (next, message) in exchange(&undecided, with: []) {
+            next.withDelivery { hold($0, message, because: .unselected) }
+        }
         while let (next, message) = postponed.popFirst() { next.withDelivery { hold($0, message, because: nil) } }
         pauseOrResumeSource()
         lastActivityAt = .now()
@@ -724,6 +748,7 @@ final class MoveRun: @unchecked Sendable {
         let reasonForReducedCount = tally.seen >= order.count ? publishing?.reasonForReducedCount : nil
         tally.problem = problem ?? failure.map { "\($0)" } ?? reasonForReducedCount
         tally.hasDiskFailed = hasDiskFailed
+        tally.oversized = oversized
         tally.missingField = router.missingFields.clause
         // The destinations were counted on publishing, so they are accurate only if every message was then moved.
         let publishedToOriginsCount = destinations.values.reduce(0, +)
@@ -735,6 +760,8 @@ final class MoveRun: @unchecked Sendable {
             tally.copiedOffsets = Set(ledger.copied.compactMap { order.listed[Int($0) - 1].offset })
         }
         source.finish(&tally)
+        // The same restore would stop in the same way.
+        if router.missingFields.selectsBlindly { tally.nextLine = nil }
         return tally
     }
 
@@ -754,6 +781,8 @@ final class MoveRun: @unchecked Sendable {
     private var hasTakenEnough: Bool {
         if hasEnded || ledger.taken >= order.count { return true }
         if source.isExhausted, postponed.isEmpty { return true }
+        let cannotHoldMore = undecided.count >= HoldStatus.maxMessages || undecidedBytes >= HoldStatus.maxBytes
+        if !undecided.isEmpty, cannotHoldMore { return true }
         return isHoldLimitReached || hasSeenAll
     }
 
@@ -762,7 +791,7 @@ final class MoveRun: @unchecked Sendable {
     private var hasSeenAll: Bool {
         guard let readyAtStart = source.readyAtStart else { return false }
         let limit = order.selection.isEmpty ? order.count : readyAtStart
-        return ledger.tally.seen >= limit
+        return ledger.tally.seen + undecided.count >= limit
     }
 
     /// Whether the messages that are held until the end have used up the prefetch count, so that no more can arrive.
@@ -797,8 +826,7 @@ final class MoveRun: @unchecked Sendable {
         measureTarget()
         watchTarget()
         noteProgress()
-        if let heldSince, order.source == .queue, NIODeadline.now() - heldSince > TimeAmount(QueueBehaviour.maxHoldTime)
-        {
+        if let heldSince, let queue, .now - heldSince > queue.holdTime {
             end(because: "it has stopped before the broker's consumer timeout would requeue the messages that stay")
         }
 

@@ -14,6 +14,11 @@ protocol MoveTarget: AnyObject, Sendable {
     /// Why the broker is blocking publishers; nil if it is not.
     var blockedReason: String? { get }
 
+    /// Whether it can take no message at the moment.
+    var isReopening: Bool { get }
+    /// The most bytes of properties that it takes with one message.
+    var maxPropertyBytes: Int { get }
+
     /// Prepares the target. It is called once, before the first message.
     func begin(for run: MoveRun) async throws(ClientError)
     /// Sends or stores one message. The buffers are valid only during the call.
@@ -25,6 +30,8 @@ protocol MoveTarget: AnyObject, Sendable {
 extension MoveTarget {
     var isWritable: Bool { true }
     var blockedReason: String? { nil }
+    var isReopening: Bool { false }
+    var maxPropertyBytes: Int { .max }
     func begin(for run: MoveRun) async throws(ClientError) {}
     func finish() async {}
 }
@@ -33,27 +40,62 @@ extension MoveTarget {
 /// publishing connections when it is short of memory, and acknowledgements must still get through.
 final class BrokerTarget: MoveTarget {
     private typealias CachedTemplate = (exchange: String, key: [UInt8], value: PublishTemplate)
-    private let channel: ClientChannel
+    private struct Link {
+        /// Nil while a new channel is being opened.
+        var channel: ClientChannel?
+        /// The messages that were published, on this channel and on earlier ones.
+        var published: UInt64 = 0
+    }
+
+    private let connection: ClientConnection
+    private let firstChannel: ClientChannel
+    private let link: NIOLoopBoundBox<Link>
     /// The template of the previous message. Most messages of a move have the same exchange and routing key.
     private let lastTemplate: NIOLoopBoundBox<CachedTemplate?>
 
-    init(_ channel: ClientChannel) {
-        self.channel = channel
+    init(_ channel: ClientChannel, of connection: ClientConnection) {
+        self.connection = connection
+        firstChannel = channel
+        link = .makeBoxSendingValue(Link(), eventLoop: channel.eventLoop)
         lastTemplate = .makeEmptyBox(valueType: CachedTemplate.self, eventLoop: channel.eventLoop)
     }
 
-    var isWritable: Bool { channel.isWritable }
-    var blockedReason: String? { channel.blockedReason }
+    var isWritable: Bool { link.value.channel != nil && firstChannel.isWritable }
+    var isReopening: Bool { link.value.channel == nil }
+    var blockedReason: String? { firstChannel.blockedReason }
+    var maxPropertyBytes: Int { firstChannel.maxPropertyBytes }
 
-    func begin(for run: MoveRun) async throws(ClientError) {
-        channel.onLoop { channel in
+    func begin(for run: MoveRun) async throws(ClientError) { try await use(firstChannel, for: run) }
+
+    private func use(_ channel: ClientChannel, for run: MoveRun) async throws(ClientError) {
+        try await channel.call(ConfirmSelect())
+        await run.onLoop { [self] in
+            let earlierCount = link.value.published
             channel.onReturn = run.handleReturn
-            channel.onConfirm = run.handleConfirm
-            channel.onEnd = run.fail
+            channel.onConfirm = { run.handleConfirm(earlierCount + $0, multiple: $1, isAck: $2) }
+            channel.onEnd = { [self] in handleEnd($0, for: run) }
             channel.onBatchEnd = run.advance
             channel.onWritable = run.advance
+            link.value.channel = channel
+            if let failure = channel.failure { run.fail(failure) }
         }
-        try await channel.call(ConfirmSelect())
+    }
+
+    /// The broker refuses a body that is too large by closing the channel. The move then goes on with a new one.
+    private func handleEnd(_ error: ClientError, for run: MoveRun) {
+        guard case .refused(ReplyCode.preconditionFailed.rawValue, _) = error, run.handleRefusalOfSoleMessage() else {
+            return run.fail(error)
+        }
+        let closedChannel = link.value.channel.take()
+        run.executeOnLoop { closedChannel?.dropCallbacks() }
+        Task { [self] in
+            do throws(ClientError) {
+                try await use(connection.openChannel(), for: run)
+                run.executeOnLoop { run.advance() }
+            } catch {
+                run.executeOnLoop { run.fail(error) }
+            }
+        }
     }
 
     func put(_ placement: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
@@ -65,10 +107,11 @@ final class BrokerTarget: MoveTarget {
             template = PublishTemplate(exchange: placement.exchange, key: placement.key)
         }
         lastTemplate.value = (placement.exchange, placement.key, template)
-        channel.publish(template, properties: properties, body: body)
+        link.value.published += 1
+        link.value.channel?.publish(template, properties: properties, body: body)
     }
 
-    func finish() async { channel.onLoop { $0.dropCallbacks() } }
+    func finish() async { firstChannel.onLoop { [link] _ in link.value.channel?.dropCallbacks() } }
 }
 
 /// Writes the messages to a file. A message counts as confirmed once it is synced to disk.

@@ -15,8 +15,6 @@ final class QueueHold: MessageSource, MessageMoving {
     private struct Contents {
         /// The messages that the caller has not dequeued yet.
         var newMessages: [ReadMessage] = []
-        /// The delivery tags of the messages that are held now.
-        var tags: Set<UInt64> = []
         /// The number of messages that are held but not shown, because the byte limit was reached.
         var unshownCount = 0
         var bytes = 0
@@ -26,40 +24,44 @@ final class QueueHold: MessageSource, MessageMoving {
         var reading: Task<Void, Never>?
         var runningMoves = 0
         var closing: Task<Void, Never>?
-        /// Ends the hold after ``QueueBehaviour/maxHoldTime``.
+        /// Ends the hold before the queue's consumer timeout.
         var timer: Task<Void, any Error>?
-
-        func holds(_ message: ReadMessage) -> Bool {
-            guard let tag = message.tag else { return false }
-            return tags.contains(tag)
-        }
+        /// Why a move must stop, although the messages are still held.
+        var overdueReason: String?
+        /// How many messages were held when they began to go back.
+        var returnedCount: Int?
     }
 
     private static let maxRound = 500
     /// The time between two checks while waiting for a move.
     private static let pollInterval: Duration = .milliseconds(20)
 
-    private let plan: MovePlan
-    private let safety: SafetyCopy
+    private let queue: SourceQueue
     private let connection: ClientConnection
-    private let channel: ClientChannel
     private let reader: RoundReader
     private let mover: MessageMover
+    private let beganAt = ContinuousClock.now
     private let contents = Mutex(Contents())
+    private var plan: MovePlan { queue.plan }
+    private var channel: ClientChannel { queue.channel }
+    private var safety: SafetyCopy { queue.safety }
 
     /// Begins to read.
     /// - Throws: A `ClientError`, or a `MessageFileError` if the safety copy cannot be made.
-    init(_ plan: MovePlan, on connection: ClientConnection, mover: MessageMover) async throws {
-        self.plan = plan
+    init(_ plan: MovePlan, on connection: ClientConnection, mover: MessageMover, at endpoint: any Inspecting)
+        async throws
+    {
         self.connection = connection
         self.mover = mover
-        channel = try await connection.openChannel()
-        safety = try SafetyCopy(plan)
-        reader = RoundReader(plan, on: channel, safety: safety, consumerTagPrefix: HoldStatus.tagPrefix)
-        let ready = try await channel.count(queue).ready
+        let lift = LimitLift(for: plan, at: endpoint)
+        queue = try await SourceQueue(plan, on: connection, lift: lift, mover: mover, at: endpoint)
+        reader = RoundReader(queue, consumerTagPrefix: HoldStatus.tagPrefix)
         setCallbacks()
-        contents.withLock { $0.status.isHarmedByReturn = plan.isHarmedByReturn }
-        let reading = startReading(readyCount: ready)
+        contents.withLock {
+            $0.status.isHarmedByReturn = plan.isHarmedByReturn
+            $0.status.delayed = plan.source?.delayedCount ?? 0
+        }
+        let reading = startReading(readyCount: queue.start.ready)
         let timer = startHoldTimer()
         contents.withLock {
             $0.reading = reading
@@ -99,22 +101,22 @@ final class QueueHold: MessageSource, MessageMoving {
 
     /// Starts the task that puts the messages back before the broker's consumer timeout.
     private func startHoldTimer() -> Task<Void, any Error> {
-        Task { [weak self] in
-            try await Task.sleep(for: QueueBehaviour.maxHoldTime)
+        Task { [weak self, holdTime = queue.holdTime] in
+            try await Task.sleep(for: holdTime)
+            let time = Int(holdTime / .milliseconds(1)).asDuration
+            let reason = "the messages were put back after \(time), before the broker's consumer timeout"
+            self?.contents.withLock { $0.overdueReason = reason }
             await self?.close()
-            let holdTime = Int(QueueBehaviour.maxHoldTime / .milliseconds(1)).asDuration
-            self?.fail("the messages were put back after \(holdTime), before the broker's consumer timeout")
+            self?.fail(reason)
         }
     }
-
-    private var queue: String { plan.order.from.name }
 
     /// How many messages are held and how many are not shown yet. The hold counts as still reading until the caller has
     /// dequeued every message.
     var hold: HoldStatus? {
         contents.withLock { contents in
             var status = contents.status
-            status.held = contents.tags.count
+            status.held = contents.returnedCount ?? queue.unacked.count
             status.isReading = status.isReading || !contents.newMessages.isEmpty
             status.waiting += contents.unshownCount
             return status
@@ -127,7 +129,7 @@ final class QueueHold: MessageSource, MessageMoving {
     private func recordDelivery(_ delivery: ClientChannel.Delivery) {
         var message = ReadMessage(delivery.message)
         message.tag = delivery.tag
-        safety.add(delivery, whenReturned: plan.losses(returning: message, isHeld: true))
+        queue.record(delivery, message, isHeld: true)
         contents.withLock { contents in
             // Bodies that are much larger than the earlier ones can reach the byte limit in the middle of a round.
             // The remaining messages of that round are held, but not shown.
@@ -136,7 +138,7 @@ final class QueueHold: MessageSource, MessageMoving {
             } else {
                 contents.unshownCount += 1
             }
-            contents.tags.insert(delivery.tag)
+
             contents.bytes += message.size
         }
         reader.recordDelivery(bytes: message.size)
@@ -149,7 +151,7 @@ final class QueueHold: MessageSource, MessageMoving {
         var mayDeliver = true
         while !Task.isCancelled, failure == nil {
             // Count even after the last round, so that the status shows how many messages still wait.
-            let ready = try await channel.count(queue).ready
+            let ready = try await channel.count(queue.name).ready
             let remainingBytes = contents.withLock { contents in
                 contents.status.waiting = ready
                 return HoldStatus.maxBytes - contents.bytes
@@ -159,6 +161,7 @@ final class QueueHold: MessageSource, MessageMoving {
 
             // Nothing more is requested until the messages that a requeue could drop are on the disk.
             if let failure = await safety.flush() { return fail(failure.description) }
+            if let reason = await queue.reasonToStop() { return contents.withLock { $0.status.stopReason = reason } }
             if case .stalled = try await reader.read(size) { mayDeliver = false }
         }
     }
@@ -180,7 +183,7 @@ final class QueueHold: MessageSource, MessageMoving {
     ) async throws(EndpointError) -> MoveTally {
         let reading = try contents.withLock { contents throws(EndpointError) in
             guard contents.failure == nil, contents.closing == nil,
-                order.listed.allSatisfy(contents.holds)
+                order.listed.allSatisfy({ $0.tag.map(queue.unacked.contains) == true })
             else { throw .notBegun("the move", reason: "the messages are no longer held; read the queue again") }
             contents.runningMoves += 1
             return contents.reading
@@ -190,8 +193,13 @@ final class QueueHold: MessageSource, MessageMoving {
         reading?.cancel()
         await reading?.value
         let movePlan = try await MovePlan.read(order, at: endpoint)
-        let tally = try await mover.run(movePlan, at: endpoint, hold: self, to: nil, report: report)
+        let holder = Holder(queue: queue) { [self] in contents.withLock { $0.failure ?? $0.overdueReason } }
+        var tally = try await mover.run(movePlan, at: endpoint, holder: holder, to: nil, report: report)
         guard order.remainder > 0, tally.problem == nil, !Task.isCancelled else { return tally }
+        if let reason = contents.withLock({ $0.status.stopReason }) {
+            tally.problem = order.unreadRest(because: reason)
+            return tally
+        }
         return await moveRemainder(of: order, after: tally, at: endpoint, report: report)
     }
 
@@ -210,7 +218,7 @@ final class QueueHold: MessageSource, MessageMoving {
         var remainderTally = MoveTally()
         do throws(EndpointError) {
             let remainderPlan = try await MovePlan.read(remainderOrder, at: endpoint)
-            remainderTally = try await mover.run(remainderPlan, at: endpoint, hold: nil, to: nil) {
+            remainderTally = try await mover.run(remainderPlan, at: endpoint, to: nil, sharing: queue.lift) {
                 report(tally.followed(by: $0))
             }
         } catch {
@@ -223,16 +231,6 @@ final class QueueHold: MessageSource, MessageMoving {
         remainderTally.beyondLimit += min(unshownCount, unreachedCount)
         return tally.followed(by: remainderTally)
     }
-
-    /// Removes these messages from their queue. Tags that are no longer held are ignored.
-    func acknowledge(_ tags: [UInt64]) {
-        let heldTags = contents.withLock { contents in tags.compactMap { contents.tags.remove($0) } }
-        for tag in heldTags { safety.markAcknowledged(tag, multiple: false) }
-        channel.onLoop { for tag in heldTags { $0.acknowledge(tag, multiple: false) } }
-    }
-
-    /// Waits until the broker has read the acknowledgements, by asking for the queue's length on the same channel.
-    func awaitAcknowledgements() async throws(ClientError) { _ = try await channel.count(queue) }
 
     /// Puts the messages back. Waits for a running move first, because its messages would otherwise be duplicated.
     func close() async {
@@ -252,12 +250,17 @@ final class QueueHold: MessageSource, MessageMoving {
         reading?.cancel()
         await reading?.value
         while contents.withLock({ $0.runningMoves > 0 }) { try? await Task.sleep(for: Self.pollInterval) }
-        // Nack the messages instead of just closing the channel, which RabbitMQ 4.3 would count as a failed delivery.
-        // If the nack fails, the broker has already requeued them, and the safety copy is kept.
-        let heldCount = contents.withLock { $0.tags.count }
-        try? await safety.requeue(heldCount, on: channel)
+        // Closing the channel would requeue them too, but out of order, and as failed deliveries. After an error the broker
+        // has done just that, and the safety copy is kept.
+        contents.withLock { $0.returnedCount = queue.unacked.count }
+        try? await queue.end(heldSince: beganAt)
         await connection.close()
+        var outcome = queue.outcome
+        outcome.remainingPolicy = await queue.lift.remove(countingWith: mover)
         let risk = await safety.finish()
-        contents.withLock { $0.status.atRisk = risk }
+        contents.withLock { [outcome] in
+            $0.status.atRisk = risk
+            $0.status.returning = outcome
+        }
     }
 }

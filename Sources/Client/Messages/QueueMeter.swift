@@ -1,3 +1,4 @@
+internal import WarrenAMQP
 internal import WarrenAMQPClient
 internal import WarrenManagementModel
 
@@ -92,6 +93,9 @@ struct QueueMeter: Sendable {
         do throws(ClientError) {
             let (ready, consumers) = try await channel.count(queue)
             return TargetRoom.Length(ready: ready, hasConsumers: consumers > 0)
+        } catch .refused(ReplyCode.accessRefused.rawValue, _) {
+            throw unknownLengthError(
+                queue, "asking for it requires the read, write or configure permission for \(queue)")
         } catch {
             throw unknownLengthError(queue, "\(error)")
         }

@@ -26,6 +26,7 @@ final class RoundReader: Sendable {
         /// What `received` will be at the end of the running round.
         var goal = 0
         var largestSize = 1
+        var gets: GetWindow
         /// Completed when the goal is reached.
         var waiter: EventLoopPromise<Void>?
     }
@@ -40,23 +41,23 @@ final class RoundReader: Sendable {
     /// the single active consumer.
     private static let sharedQueuePatience: Duration = .seconds(5)
 
-    private let queue: String
-    private let channel: ClientChannel
+    private let source: SourceQueue
     private let usesGet: Bool
     private let consumerTagPrefix: String
     /// Whether a round goes on to its end even if the task is cancelled, because a requeue could drop a message.
     private let finishesRounds: Bool
-    private let safety: SafetyCopy
-    private let counts = Mutex(Counts())
+    private let counts: Mutex<Counts>
+    private var queue: String { source.name }
+    private var channel: ClientChannel { source.channel }
 
-    init(_ plan: MovePlan, on channel: ClientChannel, safety: SafetyCopy, consumerTagPrefix: String) {
-        self.safety = safety
-        queue = plan.order.from.name
-        self.channel = channel
+    init(_ source: SourceQueue, consumerTagPrefix: String) {
+        let plan = source.plan
+        self.source = source
         self.consumerTagPrefix = consumerTagPrefix
         // The broker would delete an auto-delete queue when a consumer leaves.
         usesGet = plan.source?.isAutoDelete != false
         finishesRounds = plan.limitsUnsavedMessages || plan.mustSampleMessages
+        counts = Mutex(Counts(gets: GetWindow(isEnforced: plan.source?.limitsPendingGets == true)))
     }
 
     var received: Int { counts.withLock { $0.received } }
@@ -69,6 +70,7 @@ final class RoundReader: Sendable {
         let waiter = counts.withLock { counts in
             counts.received += 1
             counts.largestSize = max(counts.largestSize, bytes)
+            counts.gets.record(bytes: bytes)
             return counts.received >= counts.goal ? counts.waiter.take() : nil
         }
         waiter?.succeed()
@@ -78,9 +80,11 @@ final class RoundReader: Sendable {
     /// bytes in all. The number is rounded up.
     func roundLimit(forBytes bytes: Int) -> Int {
         counts.withLock { counts in
+            // If the first message is at the delivery limit, no other is on its way while that is being lifted.
+            if counts.received == 0, source.plan.expectsMessagesAtLimit { return 1 }
             let fittingCount = (bytes + counts.largestSize - 1) / counts.largestSize
             let limit = min(fittingCount, max(Self.firstRound, Self.roundGrowth * counts.received))
-            return safety.isRequeueRisky ? min(limit, MoveOrder.maxUnsaved) : limit
+            return source.safety.isRequeueRisky ? min(limit, MoveOrder.maxUnsaved) : limit
         }
     }
 
@@ -92,20 +96,33 @@ final class RoundReader: Sendable {
         }
         let end: End
         if usesGet {
-            try await channel.call(all: [BasicGet](repeating: BasicGet(queue: queue), count: count))
+            try await get(count)
             // The last message arrives after its `basic.get-ok`, so make one more round trip to wait for it.
             _ = try await channel.count(queue)
             end = received >= goal ? .complete : .queueIsEmpty
         } else {
             let tag = consumerTagPrefix + "\(goal)"
-            channel.onLoop { $0.ask(BasicQos(prefetchCount: UInt16(clamping: count))) { _ in } }
-            try await channel.call(BasicConsume(queue: queue, consumerTag: tag))
+            try await source.unacked.consume(as: tag, prefetch: count)
             end = try await waitForDeliveries(upTo: goal)
-            try await channel.call(BasicCancel(consumerTag: tag))
+            // The broker requeues a delivery that the cancellation overtakes.
+            if received < goal { await source.waitForLift() }
+            try await source.unacked.cancel(tag)
         }
-        safety.settlements.recordEndedConsumers(usesGet ? count : 1)
         counts.withLock { $0.goal = $0.received }
         return end
+    }
+
+    /// Sends up to `count` requests, until one finds the queue empty.
+    private func get(_ count: Int) async throws(ClientError) {
+        var remaining = count
+        while remaining > 0 {
+            let size = min(remaining, counts.withLock { $0.gets.size })
+            channel.onLoop { [queue] channel in
+                for _ in 1..<size { channel.ask(BasicGet(queue: queue)) { _ in } }
+            }
+            guard case .basicGetOK = try await channel.call(BasicGet(queue: queue)) else { return }
+            remaining -= size
+        }
     }
 
     private func waitForDeliveries(upTo goal: Int) async throws(ClientError) -> End {

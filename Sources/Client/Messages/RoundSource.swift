@@ -12,11 +12,8 @@ final class RoundSource: MoveSource {
     private static let secondsPerRound = 2
 
     private let order: MoveOrder
-    private let channel: ClientChannel
+    private let queue: SourceQueue
     private let reader: RoundReader
-    private let safety: SafetyCopy
-    /// The queue's counts when the move began.
-    private let start: QueueLength
     private let onlySamples: Bool
     private let state: NIOLoopBoundBox<State>
 
@@ -24,21 +21,24 @@ final class RoundSource: MoveSource {
         var isInRound = false
         var isExhausted = false
         var successor: QueueSource?
-        /// The acknowledgements that wait for the end of the round.
+        /// The acknowledgements that wait for the end of the round, or for the delivery limit to be lifted.
         var deferred: [MoveLedger.Acknowledgement] = []
     }
 
     /// `order` is that of the plan, with its count reduced to what the source has and the target can take.
-    init(_ order: MoveOrder, _ plan: MovePlan, on channel: ClientChannel, safety: SafetyCopy, start: QueueLength) {
+    init(_ order: MoveOrder, from queue: SourceQueue) {
+        let plan = queue.plan
         self.order = order
-        self.channel = channel
-        self.safety = safety
-        self.start = start
-        onlySamples = plan.mustSampleMessages && order.rate == nil && !order.holdsMessages
-        reader = RoundReader(plan, on: channel, safety: safety, consumerTagPrefix: QueueSource.consumerTag + ".")
-        state = .makeBoxSendingValue(State(), eventLoop: channel.eventLoop)
+        self.queue = queue
+        // A stream of deliveries cannot be stopped safely, which a limit that cannot be lifted may require.
+        let mayStream = plan.obstacleToLift == nil && order.rate == nil && !order.holdsMessages
+        onlySamples = plan.mustSampleMessages && mayStream
+        reader = RoundReader(queue, consumerTagPrefix: QueueSource.consumerTag + ".")
+        state = .makeBoxSendingValue(State(), eventLoop: queue.channel.eventLoop)
     }
 
+    private var channel: ClientChannel { queue.channel }
+    private var start: QueueLength { queue.start }
     private var successor: QueueSource? { state.value.successor }
     var isExhausted: Bool { successor?.isExhausted ?? state.value.isExhausted }
     var isDelivering: Bool { state.value.isInRound }
@@ -56,6 +56,7 @@ final class RoundSource: MoveSource {
     }
 
     func supply(_ run: MoveRun) {
+        sendDeferredAcknowledgements()
         guard !state.value.isInRound, successor == nil, !isExhausted, run.isReadyForRound else { return }
         let staying = run.progress.tally.held(by: order)
         let unread = (order.selection.isEmpty ? order.count : start.ready) - reader.received
@@ -68,7 +69,9 @@ final class RoundSource: MoveSource {
         }
 
         state.value.isInRound = true
-        if onlySamples, reader.received > 0, !safety.isRequeueRisky { return handOver(unread, for: run) }
+        if onlySamples, reader.received > 0, !queue.safety.isRequeueRisky, !queue.isLifting {
+            return handOver(unread, for: run)
+        }
         Task {
             let result = await readRound(of: size)
             run.executeOnLoop { [self] in finishRound(result, for: run) }
@@ -79,7 +82,7 @@ final class RoundSource: MoveSource {
     private func handOver(_ count: Int, for run: MoveRun) {
         var rest = order
         rest.count = count
-        let source = QueueSource(rest, on: channel, isAutoDelete: false, safety: safety, start: start)
+        let source = QueueSource(rest, from: queue)
         state.value.successor = source
         run.limitAcknowledgements(to: source.allowance)
         Task {
@@ -89,8 +92,15 @@ final class RoundSource: MoveSource {
         }
     }
 
-    func setReading(_ isReading: Bool) { successor?.setReading(isReading || state.value.isInRound) }
-    func tick(_ run: MoveRun) { successor?.tick(run) }
+    /// A message that a requeue could drop must be saved as soon as possible, so the reading never pauses then.
+    func setReading(_ isReading: Bool) {
+        channel.isReading = isReading || queue.isLifting || queue.safety.isRequeueRisky
+    }
+
+    func tick(_ run: MoveRun) {
+        sendDeferredAcknowledgements()
+        if !queue.isLifting { successor?.tick(run) }
+    }
 
     private enum RoundResult {
         case ended(RoundReader.End)
@@ -99,13 +109,14 @@ final class RoundSource: MoveSource {
     }
 
     private func readRound(of size: Int) async -> RoundResult {
-        if let failure = await safety.flush() { return .copyFailed(failure) }
+        if let failure = await queue.safety.flush() { return .copyFailed(failure) }
+        if let reason = await queue.reasonToStop() { return .ended(.stalled(order.unreadRest(because: reason))) }
         do { return .ended(try await reader.read(size)) } catch { return .linkFailed(error) }
     }
 
     private func finishRound(_ result: RoundResult, for run: MoveRun) {
         state.value.isInRound = false
-        for ack in exchange(&state.value.deferred, with: []) { acknowledge(ack.tag, multiple: ack.multiple) }
+        sendDeferredAcknowledgements()
         switch result {
         case .ended(.complete): break
         case .ended(.queueIsEmpty): state.value.isExhausted = true
@@ -118,24 +129,31 @@ final class RoundSource: MoveSource {
 
     func stop(for run: MoveRun) async throws(ClientError) {
         await run.wait { [self] in !state.value.isInRound }
+        // The broker requeues what is on its way to a consumer that is cancelled.
+        await queue.waitForLift()
         try await run.onLoop { [self] in successor }?.stop(for: run)
     }
 
     func acknowledge(_ tag: UInt64, multiple: Bool) {
-        if state.value.isInRound {
-            state.value.deferred.append(MoveLedger.Acknowledgement(tag: tag, multiple: multiple))
-        } else {
-            channel.acknowledge(tag, multiple: multiple)
-        }
+        state.value.deferred.append(MoveLedger.Acknowledgement(tag: tag, multiple: multiple))
+        sendDeferredAcknowledgements()
     }
 
-    func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
-        try await channel.endMove(from: order.from.name, puttingBack: held, safety)
+    private func sendDeferredAcknowledgements() {
+        guard !state.value.deferred.isEmpty, !state.value.isInRound else { return }
+        if successor != nil, queue.isLifting { return }
+        for ack in exchange(&state.value.deferred, with: []) { queue.acknowledge(ack.tag, multiple: ack.multiple) }
+    }
+
+    func end(heldSince: ContinuousClock.Instant, for run: MoveRun) async throws(ClientError) {
+        await queue.waitForLift()
+        await run.onLoop { [self] in sendDeferredAcknowledgements() }
+        try await queue.end(heldSince: heldSince)
     }
 
     func finish(_ tally: inout MoveTally) {
         if let successor { return successor.finish(&tally) }
-        if channel.failure != nil { safety.recordUnreceived(reader.outstanding) }
-        channel.complete(&tally, of: order, start: start)
+        if channel.failure != nil { queue.safety.recordUnreceived(reader.outstanding) }
+        queue.complete(&tally, of: order)
     }
 }

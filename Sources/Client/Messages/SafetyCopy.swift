@@ -29,14 +29,14 @@ final class SafetyCopy: Sendable {
         var hasUnwritten = false
         /// The target queues that could lose a message, according to the `whenAdded` hazards of the entries.
         var targets: Set<ExactName> = []
-        /// What was observed when the messages were requeued; nil until then.
+        /// What was observed when the messages were requeued; nil until the queue has shown that it has them.
         var report: ReturnReport?
-        /// Whether the channel may be closed before the requeue reaches the queue, which counts as a failed delivery.
-        var mayDiscardRequeue = false
         /// The messages that were on their way when the link broke.
         var unreceived = 0
         /// Whether a message at or over its delivery limit has arrived.
         var hasSeenMessageAtLimit = false
+        /// Whether a policy has lifted the delivery limit while the messages were held.
+        var isLimitLifted = false
 
         func isAcknowledged(_ tag: UInt64) -> Bool { tag <= acknowledgedUpTo || entries[tag]?.isAcknowledged == true }
 
@@ -53,15 +53,14 @@ final class SafetyCopy: Sendable {
     /// With more target queues than this, Warren does not wait to see whether their consumers empty them.
     private static let maxWatchedTargets = 16
 
-    /// What the broker may not have passed on to the source queue yet.
-    let settlements: PendingSettlements
-
     private let queue: QueueID
     /// Nil if no copy is kept.
     private let writer: BatchWriter?
     private let began = ContinuousClock.now
-    /// Whether the plan says that a requeue can drop a message.
-    private let expectsLossByRequeue: Bool
+    /// Whether the plan says that a requeue can drop a message: for the delivery limit, or for another reason.
+    private let expectsMessagesAtLimit: Bool
+    private let expectsOtherLosses: Bool
+    private let hasDeliveryLimit: Bool
     private let contents = Mutex(Contents())
 
     private var keepsCopy: Bool { writer != nil }
@@ -71,9 +70,9 @@ final class SafetyCopy: Sendable {
     init(_ plan: MovePlan) throws(MessageFileError) {
         let queue = plan.order.from
         self.queue = queue
-        expectsLossByRequeue = plan.limitsUnsavedMessages
-        // A queue that cannot be read may be of any type.
-        settlements = PendingSettlements(isOfQuorumQueue: plan.source.map { $0.queue.type == .quorum } ?? true)
+        expectsMessagesAtLimit = plan.expectsMessagesAtLimit
+        expectsOtherLosses = plan.expectsOtherLosses
+        hasDeliveryLimit = plan.guardsDeliveryLimit
         guard let directory = plan.order.safetyCopies else {
             writer = nil
             return
@@ -84,7 +83,8 @@ final class SafetyCopy: Sendable {
             let originalQueue = ConversionNames(queue).queue
             return try .creating("\(directory)/\(originalQueue.fileName(at: Date()))-safety-\(fourHexDigits).jsonl")
         }
-        writer = MoveNotice(plan).needsSafetyCopy ? BatchWriter(try open()) : BatchWriter(open: open)
+        let isExpected = MoveNotice(plan).needsSafetyCopy || plan.expectsMessagesAtLimit
+        writer = isExpected ? BatchWriter(try open()) : BatchWriter(open: open)
     }
 
     /// Adds a delivery that has hazards, or updates the hazards of one that was added before. The message reaches the
@@ -99,6 +99,8 @@ final class SafetyCopy: Sendable {
     ) {
         guard !whenReturned.isEmpty || !whenAdded.isEmpty else { return }
         contents.withLock { contents in
+            let whenReturned = whenReturned.filter { !(contents.isLimitLifted && $0.isOfDeliveryLimit) }
+            guard !whenReturned.isEmpty || !whenAdded.isEmpty else { return }
             if contents.entries[delivery.tag] == nil {
                 var saved = SavedMessage(delivery.message, from: ConversionNames(queue).queue)
                 saved.isSafetyCopy = true
@@ -128,11 +130,29 @@ final class SafetyCopy: Sendable {
     }
 
     /// Whether the plan, or any message so far, shows that a requeue can drop a message that is on its way.
-    var isRequeueRisky: Bool { expectsLossByRequeue || contents.withLock { $0.hasSeenMessageAtLimit } }
+    var isRequeueRisky: Bool {
+        if expectsOtherLosses { return true }
+        return contents.withLock { !$0.isLimitLifted && (expectsMessagesAtLimit || $0.hasSeenMessageAtLimit) }
+    }
+
+    var hasSeenMessageAtLimit: Bool { contents.withLock { $0.hasSeenMessageAtLimit } }
+
+    /// Records that the delivery limit can no longer drop any message that is held.
+    func recordLiftedLimit() {
+        contents.withLock { contents in
+            contents.isLimitLifted = true
+            for tag in contents.entries.keys {
+                contents.entries[tag]?.whenReturned.removeAll(where: \.isOfDeliveryLimit)
+            }
+        }
+    }
 
     /// Records that the link broke while up to `count` messages were on their way.
     func recordUnreceived(_ count: Int) {
-        if isRequeueRisky { contents.withLock { $0.unreceived = count } }
+        let isRisky = isRequeueRisky
+        contents.withLock { contents in
+            if isRisky || (hasDeliveryLimit && !contents.isLimitLifted) { contents.unreceived = count }
+        }
     }
 
     /// Writes the new messages in the background.
@@ -147,39 +167,33 @@ final class SafetyCopy: Sendable {
     /// Records that a message was acknowledged in its source queue. With `multiple`, so were all earlier ones.
     func markAcknowledged(_ tag: UInt64, multiple: Bool) {
         contents.withLock { if multiple { $0.acknowledgedUpTo = tag } else { $0.entries[tag]?.isAcknowledged = true } }
-        settlements.recordAcknowledgement()
+
     }
 
-    /// Requeues the channel's `count` unacknowledged deliveries once their copy is on disk, and returns once the channel
-    /// may be closed. If requeueing could drop some, or may be held back, it compares the queue's length before and after.
-    func requeue(_ count: Int, on channel: ClientChannel) async throws(ClientError) {
-        guard count > 0 else { return await settlements.waitForAcknowledgements() }
+    /// Returns once the copy of the `count` messages that will be requeued is on the disk. If a requeue could drop some,
+    /// it returns the number of ready messages, for ``checkRequeue(of:readyBefore:on:)``.
+    func prepareToRequeue(_ count: Int, on channel: ClientChannel) async throws(ClientError) -> Int? {
+        guard count > 0 else { return nil }
         // A failure to write the copy is reported later, by `finish(meter:)`.
         _ = await writer?.finish()
+        guard contents.withLock({ !$0.requeuedWithHazards.isEmpty }) else { return nil }
+        return try await channel.count(queue.name).ready
+    }
+
+    /// Finds out whether the messages have survived a requeue that the queue is known to have got.
+    func checkRequeue(of count: Int, readyBefore: Int, on channel: ClientChannel) async throws(ClientError) {
         let hazards = Set(contents.withLock { $0.requeuedWithHazards }.flatMap(\.whenReturned))
-        let mayBeHeldBack = settlements.mayBeHeldBack(requeueing: count)
-        let comparesLengths = mayBeHeldBack || !hazards.isEmpty
-        let countsBefore = comparesLengths ? try await channel.count(queue.name) : nil
-        channel.onLoop { if $0.failure == nil { $0.requeueAll() } }
-        // Ask in any case, because the reply shows that the broker has read the requeue.
-        let countsAfter = try await channel.count(queue.name)
-        guard let countsBefore else { return }
-        var report = ReturnReport(
-            returned: count, readyBefore: countsBefore.ready, time: Int(Date().timeIntervalSince1970))
-        let areAllKnownSafe = hazards.allSatisfy { $0.isSurvived(after: report) }
-        if mayBeHeldBack || !areAllKnownSafe {
-            report.isCountRestored = try await waitForLength(
-                countsBefore.ready + count, on: channel, lastSeen: countsAfter.ready)
+        var report = ReturnReport(returned: count, readyBefore: readyBefore, time: Int(Date().timeIntervalSince1970))
+        if !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
+            let ready = try await channel.count(queue.name).ready
+            report.isCountRestored = try await waitForLength(readyBefore + count, on: channel, lastSeen: ready)
         }
-        contents.withLock {
-            $0.report = report
-            $0.mayDiscardRequeue = mayBeHeldBack && !report.isCountRestored
-        }
+        contents.withLock { $0.report = report }
     }
 
     /// Waits until the queue has `expectedReady` messages twice in a row, and returns whether it did in time.
     ///
-    /// Waiting is necessary because a quorum queue may report its length before it has requeued the messages. One match
+    /// Waiting is necessary because a queue may report its length before it has requeued the messages. One match
     /// is not enough, because a new message from a publisher could hide a dropped one.
     private func waitForLength(_ expectedReady: Int, on channel: ClientChannel, lastSeen: Int) async throws(ClientError)
         -> Bool
@@ -208,6 +222,7 @@ final class SafetyCopy: Sendable {
             count: requeuedPositions.count + addedPositions.count, path: nil, wereReturned: !requeuedPositions.isEmpty)
         risk.unreceived = contents.withLock { $0.unreceived }
         if risk.unreceived > 0 { risk.wereReturned = true }
+        risk.areUnreceivedLikelySafe = !isRequeueRisky
         do throws(MessageFileError) {
             if let file = try await writer?.finish()?.get() {
                 risk.path = file.path
@@ -228,7 +243,6 @@ final class SafetyCopy: Sendable {
             let requeuedAtRisk = contents.requeuedWithHazards.filter { entry in
                 // Without a report on the requeueing, no message is known to have survived it.
                 guard let report = contents.report else { return true }
-                if contents.mayDiscardRequeue, entry.whenReturned.contains(where: \.isOfDeliveryLimit) { return true }
                 return !entry.whenReturned.allSatisfy { $0.isSurvived(after: report) }
             }
             let addedAtRisk = contents.entries.filter { tag, entry in
@@ -279,14 +293,5 @@ extension SavedMessage {
             queue: queue, exchange: readMessage.originalExchange, key: readMessage.key,
             properties: Array(properties.bytes),
             body: Array(message.body))
-    }
-}
-
-extension Hazard {
-    fileprivate var isOfDeliveryLimit: Bool {
-        switch self {
-        case .deliveryLimit, .overDeliveryLimit: true
-        default: false
-        }
     }
 }

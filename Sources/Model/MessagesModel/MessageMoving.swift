@@ -1,4 +1,6 @@
+package import WarrenBasics
 package import WarrenManagementModel
+import WarrenTopology
 
 /// A request to move, copy, save or delete messages: which ones, from where, and to where.
 package struct MoveOrder: Hashable, Sendable {
@@ -42,9 +44,13 @@ package struct MoveOrder: Hashable, Sendable {
     package var body: [UInt8]?
     /// The directory for a copy of the messages that the broker could drop because of this order; nil to keep no copy.
     package var safetyCopies: String?
-    /// Whether to move messages whose headers show that they were published over another protocol, such as MQTT, even
-    /// if the user was not warned that they lose fields.
-    package var allowsConversion = false
+    /// The harms that the user has accepted. Without that, a message stays where it is if moving it would lose its fields
+    /// of another protocol, the route of its retries or its dead letter, or the message itself.
+    package var accepted: Set<AcceptedRisk.Kind> = []
+    /// Whether an earlier reading has met a message at a delivery limit that Warren cannot lift.
+    package var expectsMessagesAtLimit = false
+    /// Whether some message of the queue is known to have each field that the ``selection`` negates.
+    package var isSelectionChecked = false
     /// For a ``Source/listed(_:)`` source whose messages are held unacknowledged: how many more messages to take from
     /// their queue afterwards, with the same target and selection.
     package var remainder = 0
@@ -54,10 +60,6 @@ package struct MoveOrder: Hashable, Sendable {
     package var isReviewed = true
     /// Which half of a ``Conversion`` this is; nil for any other order.
     package var conversionLeg: ConversionLeg?
-    /// Whether a conversion may change a message's exchange or routing key. A consumer that retries such a message by
-    /// republishing it with those may then no longer reach the queue.
-    package var allowsReaddressing = false
-
     /// Creates an order. Without a selection it moves every message.
     package init(
         from: QueueID, source: Source = .queue, to target: Target, count: Int = all, keeps: Bool = false,
@@ -102,6 +104,9 @@ package struct MoveOrder: Hashable, Sendable {
         guard Self.rates.contains(rate) else {
             return "a rate is from 1 to \(Self.rates.upperBound.grouped) messages a second"
         }
+        if listed.first?.tag != nil, Duration.seconds(count / rate) > QueueBehaviour.maxHoldTime {
+            return "at this rate the messages would be held for too long; choose a higher rate, or fewer messages"
+        }
         guard holdsMessages else { return nil }
         return
             "a filter or a copy holds messages until the end, so it cannot have a rate; save the messages to a file, and restore that at a rate"
@@ -126,6 +131,7 @@ package struct MoveOrder: Hashable, Sendable {
         let isBlind = MissingFields(of: selection, in: held).selectsBlindly
         let selectedMessages = isBlind ? [] : Array(held.filter(selection.matches).prefix(count))
         order.source = .listed(selectedMessages)
+        order.isSelectionChecked = true
         let isCopy = keeps
         let shortfall = count - selectedMessages.count
         order.remainder = isCopy || isBlind ? 0 : min(waiting, shortfall)
@@ -138,11 +144,18 @@ package struct MoveOrder: Hashable, Sendable {
     package var look: MoveOrder {
         let limit = HoldStatus.maxMessages
         let countToRead = selection.isEmpty ? min(count, limit) : limit
-        return .look(at: from, count: countToRead, safetyCopies: safetyCopies)
+        var look = Self.look(at: from, count: countToRead, safetyCopies: safetyCopies)
+        look.accepted = accepted
+        return look
     }
 
     /// Whether the order only reads messages and puts them back.
     package var isLook: Bool { target == .nowhere && keeps }
+
+    /// Whether the order deletes every message that it takes from its queue, so that none can come to harm.
+    var deletesAll: Bool { target == .nowhere && source == .queue && !holdsMessages }
+    /// Whether what is published or saved replaces the original.
+    var replacesOriginals: Bool { target != .nowhere && !keeps && !isRestore }
 
     /// Whether the messages are still in the queue ``from``, rather than read from a file or a stream, or copied from
     /// an exchange. Listed messages are still in the queue if they have a delivery tag.
@@ -189,6 +202,8 @@ package struct MessagesAtRisk: Hashable, Sendable {
     package var count: Int
     /// How many more were requested from their queue when the link broke, and never arrived. They are in no copy.
     package var unreceived = 0
+    /// Whether nothing has suggested that any of those was at the delivery limit.
+    package var areUnreceivedLikelySafe = false
     /// The path of the safety copy that contains the messages; nil if no copy was kept.
     package var path: String?
     /// True if some of the messages were requeued in their source, which may have dropped them already. False if they
@@ -218,8 +233,10 @@ package struct MessagesAtRisk: Hashable, Sendable {
             parts.append(text)
         }
         if unreceived > 0 {
+            let condition =
+                areUnreceivedLikelySafe ? "but only any that had reached the delivery limit" : "without a copy"
             parts.append(
-                "up to \(unreceived.grouped) \(count > 0 ? "more " : "")may have been lost on the way, without a copy")
+                "up to \(unreceived.grouped) \(count > 0 ? "more " : "")may have been lost on the way, \(condition)")
         }
         if let problem { parts.append("the safety copy failed: \(problem)") }
         return parts.joined(separator: "; ")
@@ -235,6 +252,12 @@ package struct MoveTally: Hashable, Sendable {
     package var seen = 0
     /// How many messages were looked at but not moved, by reason.
     package var staying: [StayReason: Int] = [:]
+    /// The first few messages that stay because the target cannot take them, such as "message 3, with 130,950 bytes of
+    /// headers".
+    package var oversized: [String] = []
+    /// The messages that the queue delays, so that they could not be read.
+    package var delayed = 0
+    package var returning = ReturnOutcome()
     /// The ``MissingFields/clause`` for the selection and the messages that were looked at.
     package var missingField: String?
     /// How many messages were sent back to each queue; empty for any other target, and if some were not confirmed.
@@ -279,6 +302,8 @@ package struct MoveTally: Hashable, Sendable {
         sum.seen += seen
         sum.unsure += unsure
         sum.caveats.add(caveats)
+        sum.returning.add(returning)
+        sum.oversized = oversized + next.oversized
         sum.staying.merge(staying, uniquingKeysWith: +)
         sum.destinations.merge(destinations, uniquingKeysWith: +)
         sum.atRisk = atRisk + next.atRisk
@@ -304,10 +329,14 @@ package protocol MessageMoving: Sendable {
     /// When one of its moves or readings last received a part of a message, or a confirm; nil if none has. A program
     /// that is asked to end keeps waiting for as long as this advances.
     var lastProgress: ContinuousClock.Instant? { get }
+
+    /// Makes its moves and readings put their messages back all at once from now on, because the program must end.
+    func hurry()
 }
 
 extension MessageMoving {
     package var lastProgress: ContinuousClock.Instant? { nil }
+    package func hurry() {}
 }
 
 /// What a queue answers to a passive declaration.
@@ -321,7 +350,9 @@ package protocol QueuePurging: Sendable {
     func purge(_ queue: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> Int?
     /// Asks queues for their lengths, which counts as a use for `x-expires`. The result lacks those that could not be
     /// asked.
-    func lengths(of queues: [QueueID], at endpoint: any Inspecting) async -> [QueueID: QueueLength]
+    /// - Throws: `notBegun` if a queue was asked, and did not answer.
+    func lengths(of queues: [QueueID], at endpoint: any Inspecting) async throws(EndpointError) -> [QueueID:
+        QueueLength]
 
     /// Throws if no AMQP address is known. It opens no connection.
     func requireAddress() async throws(EndpointError)

@@ -1,3 +1,4 @@
+package import WarrenBasics
 package import WarrenManagementModel
 
 /// Reads messages without removing any. It can copy those that pass through an exchange (a "tail"), or read a stream, a
@@ -45,16 +46,21 @@ package enum ReadOrder: Hashable, Sendable {
     case stream(QueueID, from: StreamStart)
     /// The first messages of a queue, up to this count. They are held until the reading ends. `safetyCopies` is the
     /// directory for copies of those that the broker could drop meanwhile.
-    case queue(QueueID, count: Int, safetyCopies: String? = nil)
+    case queue(QueueID, count: Int, safetyCopies: String? = nil, accepted: Set<AcceptedRisk.Kind> = [])
     /// The messages of a file that pass a filter, in their order. `from` is the queue that the file's first message was
     /// saved from.
     case file(String, from: QueueID, only: MessageSelection)
+
+    /// The reading of an order from ``MoveOrder/look(at:count:safetyCopies:)``.
+    package init(_ look: MoveOrder) {
+        self = .queue(look.from, count: look.count, safetyCopies: look.safetyCopies, accepted: look.accepted)
+    }
 
     /// The exchange, stream or queue that is read. For a file, it is the queue that the first message was saved from.
     package var target: ObjectID {
         switch self {
         case .tail(let order): order.exchange
-        case .stream(let id, _), .queue(let id, _, _), .file(_, let id, _): id
+        case .stream(let id, _), .queue(let id, _, _, _), .file(_, let id, _): id
         }
     }
 }
@@ -138,6 +144,12 @@ package struct HoldStatus: Hashable, Sendable {
     package var isHarmedByReturn = false
     /// The messages that may have been dropped. It is set when the reading is closed.
     package var atRisk: MessagesAtRisk?
+    /// How the messages were put back. It is set when the reading is closed.
+    package var returning = ReturnOutcome()
+    /// Why the messages that still wait are not read, if that would put them at risk.
+    package var stopReason: String?
+    /// The messages that the queue delays, so that they cannot be read.
+    package var delayed = 0
 
     package init() {}
 }

@@ -29,6 +29,9 @@ package struct MissingFields: Hashable, Sendable {
     /// Whether a negated condition names a field that no message so far has had. No message is selected until one has.
     package var selectsBlindly: Bool { !names.isEmpty && selection.negatedFieldNames.contains(where: names.contains) }
 
+    /// Why nothing is moved if the filter ``selectsBlindly``.
+    package static let refusal = "a negated condition selects nothing unless some message has its field"
+
     /// The filter with the body's field in place of the first missing one; nil if no body has a field of that name.
     package var correction: String? {
         guard let name = names.first, let bodyName = bodyNames[name] else { return nil }

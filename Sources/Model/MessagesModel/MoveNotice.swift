@@ -4,23 +4,20 @@ import WarrenTopology
 
 /// What the user is told before an order is carried out, in whole sentences.
 package struct MoveNotice: Hashable, Sendable {
-    /// For an order that sends messages back to where they failed: how many go to each queue, such as "7 to billing".
-    /// The largest count is first.
+    /// How many messages go where, such as "7 to billing". The largest count is first.
     package private(set) var destinations: [String] = []
-    /// What may be lost, delayed, changed or duplicated. An order on safe queues has none.
+    /// What happens only if the user accepts it by its name.
+    package private(set) var harms: [Harm] = []
+    /// What may be delayed or changed, or be kept only in a safety copy. An order on safe queues has none. The first
+    /// sentence of each can stand alone.
     package private(set) var warnings: [String] = []
     /// Those of the warnings that are about the target.
     package private(set) var targetWarnings: [String] = []
     /// The side effects that occur even if nothing goes wrong.
     package private(set) var details: [String] = []
-    /// Whether the broker may drop messages of which no copy is kept.
-    package private(set) var risksLoss = false
     /// Whether the broker could drop messages because of this order, so that they should first be saved to a safety
     /// copy.
     package private(set) var needsSafetyCopy = false
-    /// Whether a warning says that the target may drop messages.
-    private(set) var warnsOfTarget = false
-
     /// The maximum number of hazards that are reported for the queues that a target exchange routes to. There may be
     /// thousands of such queues.
     private static let maxExchangeHazards = 3
@@ -32,29 +29,33 @@ package struct MoveNotice: Hashable, Sendable {
     package init(_ plan: MovePlan) {
         let order = plan.order
         warnings = plan.restoreWarnings
-        if plan.restoresWithoutDeadLetterRoute { warnings.append(Self.withoutDeadLetterRoute("Some messages")) }
-        if plan.restoresWithoutRetryRoute { warnings.append(Self.withoutRetryRoute("Some messages")) }
+        harms = plan.restoreHarms
+        if plan.restoresWithoutDeadLetterRoute { harms.append(Self.lostDeadLetterRoutes(of: "Some messages", order)) }
+        if plan.restoresWithoutRetryRoute { harms.append(Self.lostRetryRoutes(of: "Some messages", order)) }
         let takesUnreadMessages = order.source == .queue || order.remainder > 0
         if let source = plan.source, takesUnreadMessages { describeSource(source, plan) }
         if order.publishes { describeTarget(plan) }
-        warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
-        let targetsQueue = order.target == .origin || plan.targetQueue != nil
-        if plan.target?.isAdministrator == false, targetsQueue {
-            details.append(
-                "If you may not write to a message's exchange, it arrives through the default exchange, and can no longer be retried by exchange and key."
-            )
-        }
+        describeProtocols(plan)
         if order.target == .origin {
             details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters are reset.")
         }
         // The source and the target may have the same hazard, such as a release that is not tested.
         warnings = warnings.uniqued()
-        if needsSafetyCopy { warnOfSafetyCopy(order) }
-        // Without a copy, a message that has to stay is at risk even after it has arrived.
-        if takesUnreadMessages, plan.limitsUnsavedMessages, order.safetyCopies != nil {
-            warnings.append(
-                "Warren requests \(MoveOrder.maxUnsaved) messages at a time, so a broken link can lose at most that many."
-            )
+        if needsSafetyCopy { describeSafetyCopy(order) }
+    }
+
+    private mutating func describeProtocols(_ plan: MovePlan) {
+        let order = plan.order
+        let mayLoseFields = order.replacesOriginals && !order.accepted.contains(.lostFields)
+        let marked = mayLoseFields ? Set(order.listed.compactMap(OtherProtocol.init(of:))) : []
+        for found in OtherProtocol.allCases {
+            if plan.protocols.evident.contains(found) {
+                harms.append(found.harm(to: order.from.name, else: .refusal))
+            } else if marked.contains(found) {
+                harms.append(found.harm(to: order.from.name, else: .omission))
+            } else if plan.protocols.suspected.contains(found) {
+                warnings.append(found.warning)
+            }
         }
     }
 
@@ -69,22 +70,17 @@ package struct MoveNotice: Hashable, Sendable {
         targetWarnings = Array(warnings.dropFirst(earlierWarningCount)).uniqued()
     }
 
-    /// Says where messages that could be dropped are saved first. If no copy is kept, it says so and sets
-    /// ``risksLoss``.
-    private mutating func warnOfSafetyCopy(_ order: MoveOrder) {
-        risksLoss = order.safetyCopies == nil
-        warnings.append(
-            order.safetyCopies.map { "A message that could be dropped is first saved to a copy in \($0)." }
-                ?? "No copy is kept, so a message that is dropped is lost.")
+    /// Says where messages that could be dropped are saved first. Without a copy, their loss must be accepted.
+    private mutating func describeSafetyCopy(_ order: MoveOrder) {
+        if let directory = order.safetyCopies {
+            return details.append("A message that could be dropped is first saved to a copy in \(directory).")
+        }
+        harms.append(
+            Harm(.lostMessages, to: [order.from.name], "No copy is kept, so a message that is dropped is lost."))
     }
 
-    /// Tells the user that this is the last confirmation. It is shown before messages are sent back from a queue that
-    /// could drop them if they were requeued (``MovePlan/isHarmedByReturn``).
-    package static let onlyQuestion =
-        "There is no second question once the messages are read, because putting them back could drop them."
-
     /// The text to show the user, with the most important sentences first.
-    package var lines: [String] { destinations + warnings + details }
+    package var lines: [String] { destinations + harms.map(\.sentence) + warnings + details }
 
     // MARK: The source
 
@@ -94,8 +90,9 @@ package struct MoveNotice: Hashable, Sendable {
         let order = plan.order
         let heldSince = order.holdsMessages ? 0 : nil
         let losses = plan.lossesByRequeue
-        needsSafetyCopy = !losses.isEmpty
-        for hazard in source.hazards(heldSince: heldSince) {
+        needsSafetyCopy = plan.expectsOtherLosses
+        describeDeliveryLimit(of: source, plan)
+        for hazard in source.hazards(heldSince: heldSince) where !hazard.isOfDeliveryLimit && !order.deletesAll {
             let fate =
                 if !losses.contains(hazard) {
                     "dead-lettered"
@@ -104,11 +101,7 @@ package struct MoveNotice: Hashable, Sendable {
                 } else {
                     "dropped"
                 }
-            let sentence = hazard.sentence(whenHeldBy: source.queue.name, fate: fate)
-            // An order that holds no messages puts some back only if it stops early. The hazards that dead-letter a
-            // message arise from putting it back.
-            let appliesOnlyOnFailure = !order.holdsMessages && hazard.deadLetters
-            warnings.append(appliesOnlyOnFailure ? Self.earlyStopPrefix + sentence : sentence)
+            warnings.append(hazard.sentence(whenHeldBy: source.queue.name, fate: fate))
         }
         if order.holdsMessages { describePuttingBack(into: source) }
         let heldBack = source.queue.heldBack
@@ -119,17 +112,40 @@ package struct MoveNotice: Hashable, Sendable {
         }
     }
 
+    /// Nothing needs to be said of a limit that Warren can lift, except in the details.
+    private mutating func describeDeliveryLimit(of source: QueueBehaviour, _ plan: MovePlan) {
+        guard let limit = source.deliveryLimit?.limit, plan.expectsMessagesAtLimit || plan.order.expectsMessagesAtLimit
+        else { return }
+        guard let obstacle = plan.obstacleToLift else {
+            return details.append(
+                "If a message is at the delivery limit of \(limit.grouped), a policy lifts that limit until Warren is done."
+            )
+        }
+        let headline =
+            "Read on past a message at the delivery limit. A broken link can then lose \(MoveOrder.maxUnsaved)."
+        let sentence =
+            "Warren cannot lift the delivery limit of \(limit.grouped), because \(obstacle). So it stops at the first "
+            + "message that has reached it. If it reads on, a broken link can lose up to \(MoveOrder.maxUnsaved) messages."
+        // With a limit of 0, the first message has reached it.
+        let stopsForCertain = limit == 0 && min(plan.order.count, source.queue.messagesReady ?? .max) > 1
+        harms.append(
+            Harm(
+                .lostMessages, to: [source.queue.name], sentence, headline: headline,
+                else: stopsForCertain ? .omission : .precaution))
+    }
+
     private mutating func describePuttingBack(into source: QueueBehaviour) {
         if let delay = source.retryDelay {
             warnings.append(
-                "This queue delays retries: no consumer gets a message for up to \(delay.asDuration) after it is put back."
+                "No consumer gets a message for up to \(delay.asDuration) after it is put back. This queue delays retries."
             )
         }
-        let effectOnOrder = source.queue.type == .quorum ? "their order may change" : "keep their place"
-        details.append("Messages that are put back are marked as redelivered, and \(effectOnOrder).")
+        if source.holdTime < QueueBehaviour.maxHoldTime {
+            let time = Int(source.holdTime / .milliseconds(1)).asDuration
+            warnings.append("The messages go back after \(time), before the queue's consumer timeout.")
+        }
+        details.append("Messages that are put back keep their order, and are marked as redelivered.")
     }
-
-    private static let earlyStopPrefix = "If this stops early, messages are put back. "
 
     // MARK: The target
 
@@ -150,7 +166,7 @@ package struct MoveNotice: Hashable, Sendable {
                 queues.count > 1 && !isOfBroker
                 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
             warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
-            warnsOfTarget = true
+
             // After a copy or a restore the original still exists, so only a move needs a safety copy.
             let isCopy = order.keeps
             if !isCopy, !order.isRestore { needsSafetyCopy = true }
@@ -166,19 +182,28 @@ package struct MoveNotice: Hashable, Sendable {
         guard !droppingTargets.isEmpty else { return }
         let abridgedNames = Figures.some(droppingTargets.sorted().map(\.wrappedValue))
         warnings.append(
-            "A length limit drops the oldest messages of \(abridgedNames). Warren stays within that limit, "
-                + "but other publishers can still exceed it and cause drops."
+            "Other publishers can make \(abridgedNames) drop messages. Its length limit drops the oldest, and Warren stays within it."
         )
     }
 
-    static func withoutRetryRoute(_ subject: String) -> String {
-        "\(subject) will arrive through the default exchange, because the original one may reach other queues too. "
-            + "A consumer that retries through a message's exchange and key, as Celery does, will lose those retries."
+    static func lostRetryRoutes(of subject: String, _ order: MoveOrder) -> Harm {
+        lostRoutes(
+            order, "\(subject) would lose their retries.",
+            "They are retried through their exchange and key, as Celery does. The original exchange reaches other "
+                + "queues too, and another key would change the route of their dead letters.")
     }
 
-    private static func withoutDeadLetterRoute(_ subject: String) -> String {
-        "\(subject) will get the name of the queue as the routing key. The queue's dead-letter exchange has no route for "
-            + "that key, so a rejection would drop such a message."
+    private static func lostDeadLetterRoutes(of subject: String, _ order: MoveOrder) -> Harm {
+        lostRoutes(
+            order, "\(subject) would be dropped if rejected.",
+            "They would get the name of the queue as the routing key, for which its dead-letter exchange has no route.")
+    }
+
+    private static func lostRoutes(_ order: MoveOrder, _ headline: String, _ explanation: String) -> Harm {
+        var harm = Harm(
+            .lostRoutes, to: [order.from.name], "\(headline) \(explanation)", headline: headline, else: .omission)
+        harm.flag = "--allow-readdressing"
+        return harm
     }
 
     /// Routes each message that was already read as the move would, and reports the totals: where the messages go,
@@ -189,7 +214,9 @@ package struct MoveNotice: Hashable, Sendable {
         var losses: [(queue: String, hazard: Hazard)] = []
         for message in plan.order.listed {
             switch router.decide(message) {
-            case .stays(let reason): counts.byStayReason[reason, default: 0] += 1
+            case .stays(let reason):
+                counts.byStayReason[reason, default: 0] += 1
+                if reason == .unannouncedRisk { needsSafetyCopy = true }
             case .goes(let placement):
                 let name = placement.queues.first?.queue.name ?? ""
                 counts.add(placement, queue: name)
@@ -201,6 +228,12 @@ package struct MoveNotice: Hashable, Sendable {
         warn(of: losses, plan.order)
         if plan.order.target == .origin { destinations = Self.destinations(counts.byQueue) }
         if let clause = router.missingFields.clause { warnings.append(clause.capitalizedFirst + ".") }
+        if let count = counts.byStayReason[.deadLetterRoute] {
+            harms.append(Self.lostDeadLetterRoutes(of: count.counting("message"), plan.order))
+        }
+        if let count = counts.byStayReason[.retryRoute] {
+            harms.append(Self.lostRetryRoutes(of: count.counting("message"), plan.order))
+        }
         warnings += counts.warnings
         details += counts.details
     }
@@ -214,30 +247,18 @@ package struct MoveNotice: Hashable, Sendable {
         var newKeyCount = 0
         /// The messages that, if dead-lettered after the move, would reach other or more queues than before.
         var redirectedCount = 0
-        /// The messages that, if dead-lettered after the move, would reach no queue.
-        var droppedCount = 0
-        var lostRetryRouteCount = 0
-
         mutating func add(_ placement: Placement, queue name: String) {
             byQueue[name.exact, default: 0] += 1
             if placement.change == .exchange { newExchangeCount += 1 }
             if placement.change == .ownExchange { ownExchangeCount += 1 }
             if placement.change == .key { newKeyCount += 1 }
-            if placement.losesRetryRoute { lostRetryRouteCount += 1 }
-            if placement.deadLetters == .dropped {
-                droppedCount += 1
-            } else if placement.deadLetters != .none {
-                redirectedCount += 1
-            }
+            if placement.deadLetters != .none { redirectedCount += 1 }
         }
 
         var warnings: [String] {
-            var warnings: [String] = []
-            if droppedCount > 0 { warnings.append(MoveNotice.withoutDeadLetterRoute(droppedCount.counting("message"))) }
-            if lostRetryRouteCount > 0 {
-                warnings.append(MoveNotice.withoutRetryRoute(lostRetryRouteCount.counting("message")))
-            }
-            warnings += StayReason.allCases.compactMap { reason in
+            // The other reasons are harms, which the user can accept.
+            let finalReasons: [StayReason] = [.unselected, .unroutable, .noOrigin, .notPermitted]
+            var warnings = finalReasons.compactMap { reason in
                 byStayReason[reason].map { reason.clause(count: $0) + "." }
             }
             if redirectedCount > 0 {
@@ -278,6 +299,9 @@ package struct MoveNotice: Hashable, Sendable {
                 "and up to \(unreadCountAfterListed.grouped) more, not read yet, each to its own origin")
             let fate = order.safetyCopies.map { "are first saved to a copy in \($0)" } ?? "stay"
             details.append("Unread messages that could be dropped at their origin \(fate).")
+        }
+        if order.source == .queue, order.target != .origin {
+            destinations = ["\(plan.countToMove.capitalizedFirst) to \(order.target.words)."]
         }
         if case .exchange(let exchange) = order.target, let topology = plan.target {
             return describeTargetExchange(exchange, in: topology, plan)
@@ -325,13 +349,12 @@ package struct MoveNotice: Hashable, Sendable {
     /// For an order that sends unread messages back: names the queues that dead-letter to the source, which are their
     /// likely origins, and warns if those queues could drop them.
     private mutating func describeOrigins(_ plan: MovePlan) {
-        guard let topology = plan.target else { return }
         let order = plan.order
         let origins = plan.expectedOrigins
         guard !origins.isEmpty else { return }
         let names = origins.map(\.queue.name)
         let isOfSkipped = FrameworkProfile.workQueue(ofSkippedQueue: order.from.name) != nil
-        let count = order.count == MoveOrder.all ? "all" : "up to \(order.count.grouped)"
+        let count = plan.countToMove
         destinations = [
             "Expected: \(count) to \(Figures.some(names)), whose \(isOfSkipped ? "skipped messages" : "dead letters") reach this queue."
         ]
@@ -341,8 +364,6 @@ package struct MoveNotice: Hashable, Sendable {
         if plan.isHarmedByReturn || !order.isReviewed {
             warn(of: origins.flatMap { queue in queue.losses().map { (queue.queue.name, $0) } }, order)
         }
-        let mayLoseRetryRoute = names.contains { !topology.sharedExchanges(feeding: $0).isEmpty }
-        if mayLoseRetryRoute { warnings.append(Self.withoutRetryRoute("Some messages")) }
     }
 
     /// Formats each count like "7 to billing", the largest count first.
@@ -353,6 +374,8 @@ package struct MoveNotice: Hashable, Sendable {
 }
 
 extension StayReason {
+    private static let wayToReaddress = "use the message browser, or --allow-readdressing"
+
     /// Describes why `count` messages were not moved, such as "3 stay: no queue takes them at the target".
     package func clause(count: Int) -> String {
         let (them, their) = count == 1 ? ("it", "its") : ("them", "their")
@@ -362,10 +385,15 @@ extension StayReason {
         case .foreignUser: stay + "\(their) user-id belongs to another user (needs the impersonator tag)"
         case .unroutable: stay + "no queue takes \(them) at the target"
         case .noOrigin: stay + "\(their) headers do not identify a single existing origin queue"
-        case .deadLetterRoute: stay + "\(their) routing key would change, and a rejection would then drop \(them)"
+        case .deadLetterRoute:
+            stay + "\(their) routing key would change, and a rejection would then drop \(them); \(Self.wayToReaddress)"
+        case .retryRoute:
+            stay
+                + "\(their) exchange would change, and retries like Celery's would then be lost; \(Self.wayToReaddress)"
+        case .tooLarge: stay + "too large for the target"
         case .unannouncedRisk:
             stay
-                + "the target could drop \(them) and no copy is kept; the message browser says why, and can move \(them)"
+                + "the target could drop \(them) and no copy is kept; use the message browser, or --accept lost-messages"
         case .notPermitted: stay + "the user has no write permission for \(their) exchange or routing key"
         case .readdressing: stay + "\(their) exchange or routing key would change (--allow-readdressing accepts that)"
         case .notDue:
@@ -380,34 +408,15 @@ extension Hazard {
     /// The warning about this hazard for held messages. `fate` is what happens to such a message, such as "dropped".
     fileprivate func sentence(whenHeldBy queue: String, fate: String) -> String {
         switch self {
-        case .deliveryLimit(let limit, let counting):
-            let cause =
-                switch counting {
-                case .lostConnections: "A lost connection counts as a failed delivery."
-                case .everyReturn: "Putting a message back counts as a failed delivery."
-                case .negativeLimit: "RabbitMQ 3 treats a negative delivery limit as 0, and every return counts."
-                case .olderMember(let node, let release?):
-                    "Putting a message back counts as a failed delivery, because \(node) runs RabbitMQ \(release)."
-                case .olderMember(let node, nil):
-                    "Putting a message back may count as a failed delivery, because the version of \(node) is unknown."
-                }
-            let affectedMessages =
-                limit == 0
-                ? "With a delivery limit of 0, every message"
-                : "A message that has reached the delivery limit of \(limit.grouped)"
-            return "\(cause) \(affectedMessages) is then \(fate)."
-        case .overDeliveryLimit(let limit):
-            return
-                "A dead letter keeps its failed deliveries from earlier queues. If they exceed the delivery limit of "
-                + "\(limit.grouped), it is \(fate) when it is put back."
         case .expiry(let ttl, _):
-            return "Held messages can expire: one that is older than the TTL of \(ttl.asDuration) when it is put back "
-                + "is \(fate)."
+            return
+                "A held message can expire. If it is older than the TTL of \(ttl.asDuration) when it is put back, it is \(fate)."
         case .overflow:
-            return "If the queue reaches its length limit meanwhile, putting these back causes messages to be \(fate)."
+            return
+                "Putting these back can overfill the queue. If it has reached its length limit, messages are then \(fate)."
         case .deletion:
             return "If its last consumer leaves, the broker deletes this queue with the held messages."
-        case .unknownSetting, .unknownRelease: return sentence(whenAddedTo: queue)
+        case .unknownSetting, .unknownRelease, .deliveryLimit, .overDeliveryLimit: return sentence(whenAddedTo: queue)
         }
     }
 
@@ -423,5 +432,15 @@ extension Hazard {
         case .unknownRelease(let name): "Warren has not been tested with \(name); it may drop messages."
         case .deliveryLimit, .overDeliveryLimit, .overflow: "\(queue) may drop messages."
         }
+    }
+}
+
+extension MovePlan {
+    /// How many messages an order takes that has not read them yet, such as "up to 300 messages".
+    fileprivate var countToMove: String {
+        let count = min(order.count, source?.queue.messagesReady ?? .max)
+        // A count of 0 may be some seconds old.
+        if count == 0 || count == MoveOrder.all { return "all ready messages" }
+        return "up to \(count.counting("message"))"
     }
 }

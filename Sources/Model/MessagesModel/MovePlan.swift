@@ -1,4 +1,5 @@
 import WarrenAMQP
+import WarrenBasics
 package import WarrenManagementModel
 package import WarrenTopology
 
@@ -15,12 +16,15 @@ package struct MovePlan: Sendable {
     private(set) var target: VhostTopology?
     /// Whether the target is in another virtual host or on another broker.
     package private(set) var hasTargetElsewhere = false
-    /// The protocols other than AMQP 0-9-1 that the source's clients use, or that listed messages were published with.
-    private(set) var protocols: Set<OtherProtocol> = []
+    /// The protocols other than AMQP 0-9-1 over which the source may have got its messages.
+    private(set) var protocols = OtherProtocol.Use()
+    /// Why no ``ReadingPolicy`` can lift the source's delivery limit; nil if one can, or if there is no limit.
+    package private(set) var obstacleToLift: String?
     /// Whether the source queue is certain to keep a message that is requeued after its first delivery.
     private var survivesFirstReturn = true
     /// The warnings about the file of a restore.
     private(set) var restoreWarnings: [String] = []
+    private(set) var restoreHarms: [Harm] = []
     /// Whether a restore would give some message a new routing key that its queue's dead-letter exchange cannot route.
     /// Only the first messages of the file are checked.
     private(set) var restoresWithoutDeadLetterRoute = false
@@ -28,9 +32,10 @@ package struct MovePlan: Sendable {
     /// queue. Only the first messages of the file are checked.
     private(set) var restoresWithoutRetryRoute = false
     /// Whether messages that the target could drop are left in the source. This is the case if no safety copy is kept
-    /// and the user was not warned.
+    /// and the user has not accepted their loss.
     private(set) var avoidsRisks = false
 
+    private static let minHoldTime: Duration = .seconds(1)
     /// How many messages of a file are checked before it is restored.
     private static let sampledLines = 200
 
@@ -58,17 +63,23 @@ package struct MovePlan: Sendable {
         for (vhost, orders) in Dictionary(grouping: orders, by: \.from.vhost.exact).sorted(by: { $0.key < $1.key }) {
             let topology = try await VhostTopology.read(vhost.wrappedValue, at: endpoint)
             let names = orders.map(\.from.name)
-            let protocols = try await OtherProtocol.usedByClients(
+            var protocols = try await OtherProtocol.use(
                 feeding: names, in: topology.vhost, areQueues: true, at: endpoint, known: topology)
+            protocols.evident = []
             let sources = try await topology.behaviours(ofSources: names, at: endpoint)
-            plans += orders.compactMap { order in
-                sources[order.from.name.exact].map { MovePlan(order, from: $0, protocols: protocols) }
+            for order in orders {
+                guard let source = sources[order.from.name.exact] else { continue }
+                var plan = MovePlan(order, from: source, protocols: protocols)
+                if source.deliveryLimit != nil {
+                    plan.obstacleToLift = try await ReadingPolicy.obstacle(for: source.queue, at: endpoint)
+                }
+                plans.append(plan)
             }
         }
         return plans
     }
 
-    private init(_ order: MoveOrder, from source: QueueBehaviour, protocols: Set<OtherProtocol>) {
+    private init(_ order: MoveOrder, from source: QueueBehaviour, protocols: OtherProtocol.Use) {
         self.order = order
         self.source = source
         self.protocols = protocols
@@ -88,6 +99,7 @@ package struct MovePlan: Sendable {
         }
         if case .file(let file) = order.source {
             restoreWarnings = RestoreNotes.warnings(about: file, order, on: endpoint.address)
+            restoreHarms = RestoreNotes.harms(of: file, order, on: endpoint.address)
             checkRoutes(ofFirstMessagesIn: file)
             return
         }
@@ -97,7 +109,7 @@ package struct MovePlan: Sendable {
             guard order.takesFromQueue else { return nil }
             if let problem = order.from.name.amqpProblem { throw .notBegun("", reason: problem) }
             return try await .read(order.from, at: endpoint, in: sourceTopology)
-        } and: { () throws(EndpointError) -> Set<OtherProtocol> in
+        } and: { () throws(EndpointError) -> OtherProtocol.Use in
             try await Self.otherProtocols(affecting: order, at: endpoint, known: sourceTopology)
         }
         if source?.queue.type == .stream { throw .notBegun("", reason: "\(order.from.name) is a stream") }
@@ -105,38 +117,41 @@ package struct MovePlan: Sendable {
         undeliveredMessage.deliveryCount = 0
         let hazardsOfFirstReturn = source?.hazards(returning: undeliveredMessage, heldSince: nil) ?? []
         survivesFirstReturn = hazardsOfFirstReturn.isEmpty
-        if order.publishes, order.safetyCopies == nil { avoidsRisks = !warnsThatTargetMayDrop }
-    }
-
-    /// Whether the confirmation of this order tells the user that the target may drop messages. If the user has not
-    /// reviewed the messages, the confirmation could only warn about the queues that they probably came from.
-    private var warnsThatTargetMayDrop: Bool {
-        if order.isReviewed { return MoveNotice(self).warnsOfTarget }
-        return expectedOrigins.contains { !$0.losses().isEmpty }
+        avoidsRisks = order.publishes && order.safetyCopies == nil && !order.accepted.contains(.lostMessages)
+        guard let source else { return }
+        if source.deliveryLimit != nil {
+            obstacleToLift = try await ReadingPolicy.obstacle(for: source.queue, at: endpoint)
+        }
+        if order.holdsMessages, source.holdTime < Self.minHoldTime {
+            throw .notBegun("", reason: "the consumer timeout of \(order.from.name) is too short to hold its messages")
+        }
     }
 
     /// Routes a sample of a file's messages, to find out whether a restore loses their retry or dead-letter routes.
     private mutating func checkRoutes(ofFirstMessagesIn file: RestoreFile) {
         var router = MoveRouter(self)
         for message in file.firstMessages(Self.sampledLines) {
-            switch router.decide(message) {
-            case .stays(let reason): if reason == .deadLetterRoute { restoresWithoutDeadLetterRoute = true }
-            case .goes(let placement): if placement.losesRetryRoute { restoresWithoutRetryRoute = true }
-            }
+            guard case .stays(let reason) = router.decide(message) else { continue }
+            if reason == .deadLetterRoute { restoresWithoutDeadLetterRoute = true }
+            if reason == .retryRoute { restoresWithoutRetryRoute = true }
         }
     }
 
     /// The protocols other than AMQP 0-9-1 over which the order's messages may have been published.
     private static func otherProtocols(
         affecting order: MoveOrder, at endpoint: any Inspecting, known sourceTopology: VhostTopology?
-    ) async throws(EndpointError) -> Set<OtherProtocol> {
-        guard order.target != .nowhere else { return [] }
+    ) async throws(EndpointError) -> OtherProtocol.Use {
+        guard order.target != .nowhere, !order.accepted.contains(.lostFields) else { return OtherProtocol.Use() }
         // The messages of a tail have neither a delivery tag nor an offset. For them, `order.from` is an exchange.
         let isTail = if let first = order.listed.first { first.tag == nil && first.offset == nil } else { false }
-        let protocolsOfClients = try await OtherProtocol.usedByClients(
-            feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint, known: sourceTopology)
-        let protocolsOfMessages = order.listed.compactMap(OtherProtocol.init(of:))
-        return protocolsOfClients.union(protocolsOfMessages)
+        guard order.replacesOriginals else {
+            let suspected = try await OtherProtocol.use(
+                feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint,
+                known: sourceTopology
+            ).suspected
+            return OtherProtocol.Use(suspected: suspected.union(order.listed.compactMap(OtherProtocol.init(of:))))
+        }
+        return try await OtherProtocol.use(ofQueue: order.from, at: endpoint, known: sourceTopology)
     }
 
     /// Throws if the exchange or queue that the order names as its target does not exist, or cannot be used. A
@@ -162,14 +177,15 @@ package struct MovePlan: Sendable {
         if case .queue(let name) = order.target { target?.behaviour(of: name.exact) } else { nil }
     }
 
-    /// Whether putting a message back can remove it from its queue. If so, nothing is read until the user has confirmed
-    /// the order.
+    /// Whether putting a message back takes a precaution, or could remove it from its queue. If so, nothing is read until
+    /// the user has confirmed the order.
     package var isHarmedByReturn: Bool { source?.hazards(heldSince: nil).isEmpty == false }
 
     /// The ways in which the source could lose a message that has not been read yet, if it is delivered and then requeued.
     var lossesByRequeue: [Hazard] {
+        if order.deletesAll { return [] }
         // The hazards of holding a message are reported only if its delivery time is given. Which time it is does not matter.
-        source?.losses(returning: QueueBehaviour.Message(), heldSince: order.holdsMessages ? 0 : nil) ?? []
+        return source?.losses(returning: QueueBehaviour.Message(), heldSince: order.holdsMessages ? 0 : nil) ?? []
     }
 
     /// Whether deliveries are at risk until they are saved, so that only ``MoveOrder/maxUnsaved`` may be on their way.
@@ -177,7 +193,22 @@ package struct MovePlan: Sendable {
 
     /// Whether only the messages themselves can show if a requeue would drop them. Dead letters may be over the delivery
     /// limit although nothing leads to their queue any more.
-    package var mustSampleMessages: Bool { source?.deliveryLimit != nil && !limitsUnsavedMessages }
+    package var mustSampleMessages: Bool { guardsDeliveryLimit && !limitsUnsavedMessages }
+
+    /// Whether the source has a delivery limit, from which its messages must be protected.
+    package var guardsDeliveryLimit: Bool { source?.deliveryLimit != nil && !order.deletesAll }
+
+    /// Whether the very first message may well be at the delivery limit.
+    package var expectsMessagesAtLimit: Bool { lossesByRequeue.contains(where: \.isOfDeliveryLimit) }
+
+    /// Whether a requeue can drop a message for another reason than a delivery limit.
+    package var expectsOtherLosses: Bool { lossesByRequeue.contains { !$0.isOfDeliveryLimit } }
+
+    /// How the delivery limit could remove a message from the source, even if only to dead-letter it.
+    package func limitHazards(of message: ReadMessage) -> [Hazard] {
+        guard guardsDeliveryLimit, !(survivesFirstReturn && message.wasNeverReturned) else { return [] }
+        return source?.hazards(returning: message.facts, heldSince: nil).filter(\.isOfDeliveryLimit) ?? []
+    }
 
     /// The write permissions of which the user must have one before any message is read. Empty if it is enough to check
     /// permissions for each message once it has been read.
@@ -311,6 +342,9 @@ package struct MovePlan: Sendable {
     /// Why this order must not be carried out with a shovel; nil if a shovel is safe.
     package var obstacleToShovel: String? {
         if order.rate != nil { return "a shovel cannot keep to a rate" }
+        if expectsMessagesAtLimit, !order.accepted.contains(.lostMessages) {
+            return "a shovel would put messages back that are at the delivery limit"
+        }
         if source?.isAutoDelete == true { return "a shovel would delete the auto-delete queue \(order.from.name)" }
         guard let queue = targetQueue else { return nil }
         if capacity(of: queue) != nil { return "a shovel would not stop at the limit of \(queue.queue.name)" }
@@ -341,12 +375,14 @@ package struct MovePlan: Sendable {
     /// contain one of these strings, `expiration` or `CC`, or if ``readsAllProperties`` is true.
     package var notableTexts: [String] {
         OtherProtocol.markers.map(\.text) + ["CC-moved", MoveOrder.originalExchangeHeader]
+            + FrameworkProfile.all.compactMap(\.retryHeaders.first)
             + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
     }
 
     /// The ways in which the source could lose a message that it has just delivered. If `isHeld` is true, the message
     /// stays unacknowledged until the end of the move. Otherwise it is requeued only if the move fails.
     package func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
+        if order.deletesAll { return [] }
         // Fast path for most messages of a plain move: this would be their first return, which is known to be safe.
         if !isHeld, survivesFirstReturn, message.wasNeverReturned { return [] }
         let millisecondsPerSecond = 1_000
@@ -390,6 +426,14 @@ extension ReadMessage {
         let dueSeconds: Int? =
             if case .timestamp = time { time.seconds } else { time.integer.map { Int(clamping: $0 / 1_000) } }
         return dueSeconds ?? 0 > receivedAt / 1_000
+    }
+
+    /// Whether its headers show a framework that retries it through its exchange and key.
+    var isRetriedByAddress: Bool {
+        guard let headers = properties.headers else { return false }
+        return FrameworkProfile.all.contains {
+            !$0.retryHeaders.isEmpty && $0.retryHeaders.allSatisfy { headers[$0] != nil }
+        }
     }
 
     /// The routing key and the keys in the `CC` header. An earlier move or save may have renamed that header to

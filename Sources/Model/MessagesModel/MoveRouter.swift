@@ -14,9 +14,13 @@ package enum StayReason: CaseIterable, Sendable {
     /// The move would change the message's routing key, and the target's dead-letter exchange has no route for the new
     /// key. A later rejection would therefore drop the message.
     case deadLetterRoute
-    /// The target could drop it, the user was not warned of that, and no copy is kept.
+    /// Its consumer retries it through its exchange and key, which would no longer lead to its queue.
+    case retryRoute
+    /// Its headers do not fit into a frame, or its body exceeds the target's `max_message_size`.
+    case tooLarge
+    /// The target could drop it, and no copy is kept.
     case unannouncedRisk
-    /// It was published over another protocol, and the user was not told which fields it would lose.
+    /// It was published over another protocol, and would lose fields.
     case otherProtocol
     /// The user has no write permission for any exchange that would deliver the message to its target alone.
     case notPermitted
@@ -84,10 +88,11 @@ package struct Placement: Sendable {
 /// 2. The default exchange, with the queue's name in `BCC`. The key must not name another queue, and the extra key must
 ///    not change where a dead letter goes.
 /// 3. The default exchange, with the queue's name as the key. The message is not moved if its dead letter would then be
-///    dropped, unless the user was warned of that.
+///    dropped, unless the user has accepted that.
 /// 4. Any other exchange that provably leads to nothing else, such as the fanout exchange of a MassTransit endpoint.
 ///
-/// A way is skipped once the broker has refused the permission for it.
+/// A way is skipped once the broker has refused the permission for it. The second is also skipped for a message that is
+/// retried through its exchange and key, if these would no longer lead to its queue.
 package struct MoveRouter: Sendable {
     /// Whether a message is published, and how, or why not.
     package enum Decision: Sendable {
@@ -101,6 +106,8 @@ package struct MoveRouter: Sendable {
         /// Nil if it is not known.
         var exchange: ExactName?
         var keys: [RoutingKey]
+        /// Whether the message must keep an exchange and a key that lead to its queue.
+        var needsRetryRoute = false
     }
 
     /// The cache of decisions is cleared when it has this many entries.
@@ -115,7 +122,14 @@ package struct MoveRouter: Sendable {
     /// Creates a router. Use one for each move, because it caches its decisions.
     package init(_ plan: MovePlan) {
         self.plan = plan
-        missingFields = MissingFields(of: plan.order.selection)
+        missingFields = MissingFields(of: plan.order.isSelectionChecked ? MessageSelection() : plan.order.selection)
+    }
+
+    /// Looks at a message, and returns whether the selection still negates a field that no message has had.
+    package mutating func selectsBlindly(after message: ReadMessage) -> Bool {
+        guard missingFields.selectsBlindly else { return false }
+        missingFields.look(at: message)
+        return missingFields.selectsBlindly
     }
 
     /// Records permissions that the user lacks, so that later decisions avoid those exchanges and keys.
@@ -140,7 +154,9 @@ package struct MoveRouter: Sendable {
     /// drop stays in its queue.
     package mutating func decide(_ message: ReadMessage) -> Decision {
         let decision = route(message)
-        guard plan.avoidsRisks, case .goes(let placement) = decision else { return decision }
+        guard case .goes(let placement) = decision else { return decision }
+
+        guard plan.avoidsRisks else { return decision }
         // If requeueing could drop the message, move it anyway: the risk at the target is the smaller one.
         guard plan.losses(returning: message, isHeld: false).isEmpty else { return decision }
         return plan.losses(adding: message, at: placement).isEmpty ? decision : .stays(.unannouncedRisk)
@@ -152,7 +168,7 @@ package struct MoveRouter: Sendable {
         let order = plan.order
         missingFields.look(at: message)
         guard order.selection.matches(message) else { return .stays(.unselected) }
-        if needsWarningAboutProtocol(message) { return .stays(.otherProtocol) }
+        if losesFields(message) { return .stays(.otherProtocol) }
         guard let topology = plan.target else {
             // The order publishes nothing (it saves or deletes), so there is no route to find.
             return .goes(Placement(exchange: message.originalExchange, key: message.key))
@@ -171,6 +187,7 @@ package struct MoveRouter: Sendable {
                 return .stays(.noOrigin)
             }
         }
+        address.needsRetryRoute = order.conversionLeg == nil && !acceptsLostRoutes && message.isRetriedByAddress
         if let decision = cachedDecisions[address] { return decision }
         if cachedDecisions.count == Self.maxCachedDecisions { cachedDecisions.removeAll() }
         let decision = uncachedDecision(for: address, key: message.key, topology)
@@ -178,14 +195,16 @@ package struct MoveRouter: Sendable {
         return decision
     }
 
-    /// Whether moving the message would lose fields of another protocol, such as MQTT, without the user having been
-    /// warned. A copy or a restore loses nothing, because the original remains.
-    private func needsWarningAboutProtocol(_ message: ReadMessage) -> Bool {
-        let replacesOriginal = plan.order.target != .nowhere && !plan.order.keeps && !plan.order.isRestore
-        let acceptsLostFields = plan.order.allowsConversion
-        guard replacesOriginal, !acceptsLostFields, let otherProtocol = OtherProtocol(of: message) else { return false }
-        let wasWarned = plan.protocols.contains(otherProtocol)
-        return !wasWarned
+    /// Whether moving the message would lose fields of another protocol, and the user has not accepted that. A copy or a
+    /// restore loses nothing, because the original remains.
+    private func losesFields(_ message: ReadMessage) -> Bool {
+        guard plan.order.replacesOriginals, !plan.order.accepted.contains(.lostFields) else { return false }
+        return !plan.protocols.evident.isEmpty || OtherProtocol(of: message) != nil
+    }
+
+    /// A conversion has checked each message on its way to the temporary queue, which must end up empty.
+    private var acceptsLostRoutes: Bool {
+        plan.order.accepted.contains(.lostRoutes) || plan.order.conversionLeg == .back
     }
 
     /// Routes a message according to the order's target: a conversion's temporary queue, an exchange, a named queue, or
@@ -228,7 +247,7 @@ package struct MoveRouter: Sendable {
         let returnDecision = place(address, in: queue, topology)
         guard case .goes(let wayBack) = returnDecision else { return returnDecision }
         let isReaddressed = wayBack.losesRetryRoute || wayBack.change == .key || wayBack.deadLetters != .none
-        if isReaddressed, !plan.order.allowsReaddressing { return .stays(.readdressing) }
+        if isReaddressed, !acceptsLostRoutes { return .stays(.readdressing) }
         // A conversion uses the message's current address, which always has a routing key.
         let decision = place(address.keys[0], into: ConversionNames(plan.order.from).temporary.name, topology)
         guard case .goes(var placement) = decision else { return decision }
@@ -346,8 +365,16 @@ package struct MoveRouter: Sendable {
         guard var way = permittedWays.min(by: { $0.deadLetters < $1.deadLetters }) else {
             return .stays(.notPermitted)
         }
-        guard way.deadLetters != .dropped || userAcceptsLostDeadLetterRoute(address) else {
+        guard way.deadLetters != .dropped || acceptsLostRoutes else {
             return .stays(.deadLetterRoute)
+        }
+        if address.needsRetryRoute, losesRetryRoute(address, by: way, to: name, topology) {
+            // With the queue's name as its key, a retry comes back through the default exchange.
+            let safeWay = permittedWays.first {
+                $0.deadLetters == .none && !losesRetryRoute(address, by: $0, to: name, topology)
+            }
+            guard let safeWay else { return .stays(.retryRoute) }
+            way = safeWay
         }
         let firstChoice = ways[0]
         way.lacksPermission = !isPermitted(firstChoice) && way.exchange.isEmpty
@@ -368,16 +395,5 @@ package struct MoveRouter: Sendable {
         let queuesBefore = topology.route(from: exchange, keys: [way.key]).queues
         let queuesAfter = topology.route(from: way.exchange, keys: [way.key]).queues
         return queuesBefore.contains(name) && !queuesAfter.contains(name)
-    }
-
-    /// Whether the user was told that a message's dead letter may reach no queue afterwards.
-    private func userAcceptsLostDeadLetterRoute(_ address: Address) -> Bool {
-        let order = plan.order
-        // A restore warns of this beforehand. A conversion checked each message on its way to the temporary queue.
-        if plan.restoresWithoutDeadLetterRoute || order.conversionLeg == .back { return true }
-        // A message whose original routing key was not recorded must get a new one, which may also route its dead
-        // letter. The warning about that is shown when the user reviews a list of messages.
-        let hasReviewedList = !order.listed.isEmpty && order.isReviewed
-        return address.keys.isEmpty && hasReviewedList
     }
 }

@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenManagementModel
 
 extension MoveOrder.Target {
@@ -48,6 +49,13 @@ extension MoveOrder {
         return "\(verb) \(messages)\(filter) to \(target.words)."
     }
 
+    /// The part of a result that says why the reading has stopped, and how to go on.
+    package func unreadRest(because reason: String) -> String {
+        let option = AcceptedRisk.Kind.lostMessages.option(for: [from.name])
+        let advice = accepted.contains(.lostMessages) ? "" : "; \(option) reads on"
+        return "the rest was not read: \(reason)\(advice)"
+    }
+
     /// Whether a description of the order names the target as well as the queue.
     package var namesTarget: Bool { !isRestore && target != .nowhere }
 }
@@ -62,12 +70,18 @@ extension MoveTally {
         var parts = [headline(order)]
         // Only a move by a shovel has an estimated count, and a shovel replaces the routing key.
         if isEstimate { parts.append("their routing key is now \(order.target.words)") }
-        parts += StayReason.allCases.compactMap { reason in staying[reason].map(reason.clause(count:)) }
+        for reason in StayReason.allCases {
+            guard let count = staying[reason] else { continue }
+            let names = reason == .tooLarge ? " (\(oversized.joined(separator: ", and ")))" : ""
+            parts.append(reason.clause(count: count) + names)
+        }
+        if delayed > 0 { parts.append("\(delayed.grouped) cannot be read yet, because the queue delays them") }
         if let missingField { parts.append(missingField) }
         parts += clausesAboutUnsearchedMessages(order)
         parts += caveats.clauses
-        if unsure > 0 { parts.append("up to \(unsure.grouped) may be duplicated") }
+        if unsure > 0, order.target != .nowhere { parts.append("up to \(unsure.grouped) may be duplicated") }
         parts += atRisk.map(\.clause)
+        parts += returning.clauses
         if let problem { parts.append(problem) }
         if let nextLine { parts.append("rerun the restore to resume at line \(nextLine)") }
         let hasOnlyHeadline = parts.count == 1
@@ -120,7 +134,8 @@ extension MoveTally {
     /// Whether every selected message was moved.
     package var isComplete: Bool {
         let onlyUnselectedStay = staying.keys.allSatisfy { $0 == .unselected }
-        return problem == nil && unsure == 0 && beyondLimit == 0 && onlyUnselectedStay && nextLine == nil
+        let hasSeenAll = beyondLimit == 0 && delayed == 0 && nextLine == nil
+        return problem == nil && unsure == 0 && hasSeenAll && onlyUnselectedStay && !returning.isUnproven
     }
 }
 

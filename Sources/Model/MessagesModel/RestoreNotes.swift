@@ -5,9 +5,8 @@ package import WarrenManagementModel
 
 /// The small files that record which lines of a message file have been restored, and where to.
 ///
-/// If more messages are saved to a file after a restore, the next restore to the same queue publishes only the lines
-/// that the queue has not received yet. A file that was edited cannot be matched line by line, so it only causes a
-/// warning.
+/// A restore publishes only the lines that its queue has not received yet, even if more were saved to the file since. A
+/// file that was edited cannot be matched line by line, so restoring it to the same queue again is a ``Harm``.
 package struct RestoreNotes: Sendable {
     /// What is remembered about the most recent restore of a file, whichever queue it went to.
     private struct History: Codable {
@@ -29,6 +28,8 @@ package struct RestoreNotes: Sendable {
     private let history: History?
     /// Whether the part of the file that existed at the latest restore has changed since.
     private var isEdited = false
+    /// Whether this target has got lines of the file from before it was edited.
+    private var hasOlderVersionAtTarget = false
     /// The file's identity at its first restore, which stays valid while messages are only appended. For a file that is
     /// new or was edited, it is the current identity.
     private let firstIdentity: String
@@ -60,7 +61,13 @@ package struct RestoreNotes: Sendable {
             firstIdentity = reader.identity
         }
         progressPath = notePath(reader.identity, broker, order.from.vhost, "\(order.target)", order.selection.text)
-        linesPath = notePath(firstIdentity, broker, order.from.vhost, "\(order.target)") + ".lines"
+        func pathOfLines(_ identity: String) -> String {
+            notePath(identity, broker, order.from.vhost, "\(order.target)") + ".lines"
+        }
+        linesPath = pathOfLines(firstIdentity)
+        if let history, isEdited {
+            hasOlderVersionAtTarget = FileManager.default.fileExists(atPath: pathOfLines(history.firstIdentity))
+        }
         let filter = order.selection.isEmpty ? "" : " with the filter \(order.selection.text)"
         let part = order.listed.isEmpty ? "" : "in part "
         target = "\(part)to \(order.target.words) in vhost \(order.from.vhost) on \(broker)\(filter)"
@@ -71,13 +78,6 @@ package struct RestoreNotes: Sendable {
 
     /// The numbers of the lines that earlier restores have published to this target, whichever selection they used.
     package var restoredLines: IndexSet { IndexSet(lineRanges: Self.read(linesPath) ?? "") }
-
-    /// The lines that a restore skips, unless the user specifies a first line. If more messages have been saved to the
-    /// file since its first restore, these are the ``restoredLines``. Otherwise no lines are skipped.
-    package var skippedLines: IndexSet {
-        let wasAppendedTo = firstIdentity != reader.identity
-        return wasAppendedTo ? restoredLines : []
-    }
 
     /// Records the file's current version and the target as its latest restore. Call this before the first message is
     /// published.
@@ -105,33 +105,44 @@ package struct RestoreNotes: Sendable {
         }
     }
 
-    /// The warnings to show before a file is restored: that lines will be skipped, or that messages may be duplicated.
-    /// There are none for an unreadable file, because its restore reports that error.
+    /// The ways in which an order would give its target messages that it has already got from the file.
+    package static func harms(of file: RestoreFile, _ order: MoveOrder, on broker: String) -> [Harm] {
+        guard file.firstLine == nil, let reader = try? MessageFileReader(path: file.path),
+            let notes = try? RestoreNotes(file, reader: reader, order, on: broker)
+        else { return [] }
+        let restoredLines = TakenFile(path: file.path)?.restored ?? notes.restoredLines
+        let duplicateCount = order.listed.compactMap(\.offset).count(where: restoredLines.contains)
+        var sentence: String?
+        if duplicateCount > 0 {
+            sentence = "This duplicates \(duplicateCount.counting("message")) that you have already restored."
+        } else if notes.hasOlderVersionAtTarget, let earlierRestore = notes.history?.summary {
+            sentence =
+                "Another version of this file was already restored \(earlierRestore). This may duplicate its messages."
+        }
+        return sentence.map { [Harm(.duplicatedMessages, to: [order.from.name], $0)] } ?? []
+    }
+
+    /// The warnings to show before a file is restored: that lines will be skipped, or that their messages exist
+    /// elsewhere. There are none for an unreadable file, because its restore reports that error.
     package static func warnings(about file: RestoreFile, _ order: MoveOrder, on broker: String) -> [String] {
         guard let reader = try? MessageFileReader(path: file.path),
             let notes = try? RestoreNotes(file, reader: reader, order, on: broker)
         else { return [] }
         var warnings: [String] = []
         let skipsRestoredLines = order.isRestore && file.firstLine == nil
-        let skippedCount = skipsRestoredLines ? notes.skippedLines.count : 0
-        // A file into which the console took a whole queue has an exact record of its restored lines. Such a file gets
-        // a count of the duplicates instead of the general warning.
-        let takenFile = TakenFile(path: file.path)
-        let hasExactRecord = takenFile != nil
-        if skippedCount > 0 {
+        let skippedCount = skipsRestoredLines ? notes.restoredLines.count : 0
+        // A file into which the console took a whole queue has an exact record of its restored lines.
+        let hasExactRecord = TakenFile(path: file.path) != nil
+        let continuesEarlierRestore = notes.isResumed(by: file) || hasExactRecord
+        if skippedCount > 0, !continuesEarlierRestore {
             warnings.append(
                 "Skips \(skippedCount.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
             )
-        } else if !notes.isResumed(by: file), !hasExactRecord, let earlierRestore = notes.history?.summary {
+        } else if let earlierRestore = notes.history?.summary, !continuesEarlierRestore,
+            harms(of: file, order, on: broker).isEmpty
+        {
             let subject = notes.isEdited ? "Another version of this file" : "This file"
-            warnings.append(
-                "\(subject) was already restored \(earlierRestore). Restoring it again may create duplicates.")
-        }
-        let restoredLines = takenFile?.restored ?? []
-        let linesToRestore = order.listed.compactMap(\.offset)
-        let duplicateCount = linesToRestore.count(where: restoredLines.contains)
-        if duplicateCount > 0 {
-            warnings.append("This duplicates \(duplicateCount.counting("message")) that you have already restored.")
+            warnings.append("\(subject) was already restored \(earlierRestore).")
         }
         if (try? reader.next())?.isSafetyCopy == true {
             warnings.append(

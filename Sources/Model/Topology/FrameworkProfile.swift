@@ -61,6 +61,8 @@ package struct FrameworkProfile: Sendable {
     /// ``Field/json(_:)``.
     package var bodyPrefix: String?
     package var task: Field?
+    /// The headers of a message that its consumer retries by publishing it again with the same exchange and key.
+    package var retryHeaders: [String] = []
     package var error: Field?
     /// Whether the error is a Python traceback, whose last line has the exception.
     package var isTraceback = false
@@ -76,7 +78,7 @@ package struct FrameworkProfile: Sendable {
                 .schedulingQueue: [.word("celery")], .schedulingClient: [.prefix("py-amqp")],
                 .delayQueue: [.prefix("celery_delayed_")], .resultsMarker: [.whole("celery.pidbox"), .whole("celery")],
                 .optionalEvents: [.prefix("celeryev"), .prefix("celery.pidbox"), .prefix("reply.celery.pidbox")],
-            ], task: .header("task")),
+            ], task: .header("task"), retryHeaders: ["task", "id"]),
         // Dramatiq, "Advanced Topics": the RabbitMQ broker and its messages.
         FrameworkProfile(
             name: "Dramatiq", names: [.schedulingQueue: [.suffix(".dq")], .errorQueue: [.suffix(".xq")]],

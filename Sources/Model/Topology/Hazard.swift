@@ -51,6 +51,19 @@ package struct ReturnReport: Hashable, Sendable {
 }
 
 extension Hazard {
+    package var isOfDeliveryLimit: Bool {
+        switch self {
+        case .deliveryLimit, .overDeliveryLimit: true
+        default: false
+        }
+    }
+
+    /// Whether even an orderly requeue removes the message from its queue, and not only a broken link.
+    package var strikesAtAnyRequeue: Bool {
+        if case .deliveryLimit(_, .lostConnections) = self { return false }
+        return isOfDeliveryLimit
+    }
+
     /// How far the clocks of publishers, brokers and this machine may differ, in seconds.
     package static let clockMargin = 5 * 60
 

@@ -4,7 +4,7 @@ package import WarrenManagementModel
 /// messages asks this type.
 ///
 /// It covers only the queue settings and broker releases whose behaviour is known. That behaviour was measured on
-/// RabbitMQ 3.10, 3.13, 4.0, 4.2 and 4.3 and on Warren, and read in the source of LavinMQ 2.9. Any other setting or
+/// RabbitMQ 3.10, 3.13, 4.0, 4.2, 4.3 and 4.4 and on Warren, and read in the source of LavinMQ 2.9. Any other setting or
 /// release is reported as a ``Hazard``.
 package struct QueueBehaviour: Sendable {
     /// The facts about one message that decide its fate. The defaults describe a message that has not been read.
@@ -107,6 +107,29 @@ package struct QueueBehaviour: Sendable {
     package var hasDeadLetterExchange: Bool { rules.deadLetterExchange != nil }
 
     // MARK: Held and returned
+
+    /// The longest time for which a message of this queue is held: less than its consumer timeout, with time to put
+    /// the messages back.
+    package var holdTime: Duration {
+        guard isQuorum || !broker.anyHas(.classicIgnoresConsumerTimeout) else { return Self.maxHoldTime }
+        let timeouts = [queue.arguments["x-consumer-timeout"], queue.effectivePolicyDefinition?["consumer-timeout"]]
+        guard let timeout = timeouts.compactMap({ $0?.integerValue }).min() else { return Self.maxHoldTime }
+        return min(Self.maxHoldTime, .milliseconds(timeout) * Self.heldShareOfTimeout)
+    }
+    private static let heldShareOfTimeout = 0.6
+
+    /// Whether a channel may hold back acks and requeues for this queue, and discard them when it is closed.
+    package var holdsBackSettlements: Bool { isQuorum && broker.anyHas(.holdsBackSettlements) }
+    /// Whether the broker closes a connection on which too many bytes of `basic.get` replies wait.
+    package var limitsPendingGets: Bool { broker.anyHas(.limitsPendingGets) }
+    package var hasSingleActiveConsumer: Bool { rules["single-active-consumer"] == true }
+
+    /// The messages that wait for a time, so that no client can read them yet. The counts do not tell them from dead
+    /// letters on their way, which are no longer the queue's to deliver.
+    package var delayedCount: Int {
+        if let delayed = queue.messagesDelayed { return min(delayed, queue.heldBack) }
+        return rules.keepsDeadLetters ? 0 : queue.heldBack
+    }
 
     /// How often a message may be returned, and which returns count; nil if there is no limit.
     package var deliveryLimit: (limit: Int, counting: Hazard.Counting)? {

@@ -313,14 +313,16 @@ extension QueueBehaviour {
         } else {
             queue = try await readWithEffectivePolicy(id, at: endpoint, on: broker)
         }
+        queue = try await ReadingPolicy.ignored(in: queue, at: endpoint)
         let rules = QueueRules(queue, on: broker.traits)
         // The hazards of overflow and deletion depend on the number of consumers, which only statistics include.
         let needsConsumerCount = rules.dropsHead || rules.expires != nil || queue.autoDelete == true
         if queue.consumers == nil, needsConsumerCount {
             queue.consumers = try await endpoint.listedQueue(id, withStatistics: true).consumers
         }
-        // Only the counts show the scheduled messages, which no action can read.
-        if queue.messages == nil, queue.type == .quorum, broker.has(.scheduledMessages) {
+        // Only the counts show the delayed messages, which no action can read.
+        let mayDelay = broker.has(.scheduledMessages) || rules["delayed-retry-type"] != nil
+        if queue.messages == nil, queue.type == .quorum, mayDelay {
             let counted = try await endpoint.listedQueue(id, withStatistics: false)
             queue.messages = counted.messages
             queue.messagesReady = counted.messagesReady
@@ -339,7 +341,7 @@ extension QueueBehaviour {
     }
 
     /// Reads a queue, and works out its effective policy if the broker does not report that.
-    private static func readWithEffectivePolicy(
+    static func readWithEffectivePolicy(
         _ id: QueueID, at endpoint: any Inspecting, on broker: EndpointCapabilities
     ) async throws(EndpointError) -> QueueInfo {
         let queue = try await endpoint.listedQueue(id, withStatistics: false)

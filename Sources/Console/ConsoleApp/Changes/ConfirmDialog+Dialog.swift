@@ -2,6 +2,7 @@ import WarrenBasics
 import WarrenChanges
 package import WarrenConsoleKit
 import WarrenManagementModel
+import WarrenMessagesModel
 package import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
@@ -12,7 +13,9 @@ extension ConfirmDialog: ConsoleDialog {
         // While a button has the focus, Space toggles the option to keep a copy.
         let isButtonFocused = focus == .cancel || focus == .confirm
         if let index = copyOption, isButtonFocused { hints.append(("space", options[index].label)) }
-        return hints + (isConfirmedByY ? [("y", "confirm")] : [])
+        if case .harm = focus { hints.append(("space", "tick")) }
+        if nextHarm != nil, isButtonFocused { hints.append(("space", "tick")) }
+        return hints + (isConfirmedByY && !awaitsAcceptance ? [("y", "confirm")] : [])
     }
     package var resources: Set<Resource> { consoleOrder.resources }
     package var preparesChange: Bool { true }
@@ -82,8 +85,24 @@ extension ConfirmDialog: ConsoleDialog {
     private func planLines(of radius: BlastRadius, _ state: ConsoleState, width: Int) -> [DialogLine] {
         let decision = [radius.description(at: state.now).decision, consoleOrder.omission].compactMap { $0 }
         let decisionLines = decision.flatMap { DialogLine.wrap($0, .text, width) }
-        let consequences = state.consequenceLines(of: radius, width: width)
-        return decisionLines + (consequences.isEmpty ? [] : [.empty]) + consequences
+        let sections = [
+            harmLines(showsDetails: state.showsDialogDetails), state.consequenceLines(of: radius, width: width),
+        ]
+        return decisionLines + sections.flatMap { $0.isEmpty ? [] : [.empty] + $0 }
+    }
+
+    /// One box for each harm.
+    private func harmLines(showsDetails: Bool) -> [DialogLine] {
+        guard !harms.isEmpty else { return [] }
+        let blocksAll = !consoleOrder.isGroup && harms.contains { $0.alternative == .refusal && $0.part == nil }
+        let heading = blocksAll ? "Nothing is changed unless you accept this:" : "Left out unless ticked:"
+        return [.text(heading, .warning)]
+            + harms.enumerated().map { index, harm in
+                let text = showsDetails ? harm.sentenceWithPart : harm.headlineWithPart
+                return .choice(
+                    DialogLine.check(acceptance.covers(harm)), Impact(harm).severity.sign.0 + text,
+                    isFocused: focus == .harm(index))
+            }
     }
 
     private func objectLines(width: Int) -> [DialogLine] {

@@ -41,7 +41,7 @@ extension ConsoleState {
     /// in a field.
     func previewedRadius(of consoleOrder: ConsoleOrder, in form: Form) -> BlastRadius? {
         guard formPreview?.consoleOrder == consoleOrder, case .known(let radius)? = formPreview?.lookup,
-            !radius.needsTypedName
+            !radius.needsTypedName, radius.harms.isEmpty
         else { return nil }
         if radius.isHarmless { return radius }
 
@@ -62,7 +62,7 @@ extension ConsoleState {
         let lookup = formPreview?.consoleOrder == consoleOrder ? formPreview?.lookup : nil
         return switch lookup {
         // The decision is left out, because it repeats the form's summary.
-        case .known(let radius): summary + consequenceLines(of: radius, width: width)
+        case .known(let radius): summary + consequenceLines(of: radius, listsHarms: true, width: width)
         case .failed(let error): summary + DialogLine.wrap(error.reason.capitalizedFirst + ".", .dim, width)
         case .pending, nil: summary + [.text("Checking the queues …", .dim)]
         }

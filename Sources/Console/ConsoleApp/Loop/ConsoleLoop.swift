@@ -53,6 +53,7 @@ final class ConsoleLoop {
             let events = screen.events(timeout: awaitsPage ? Self.pageWait : timeToNextTick)
             for event in events where !visibleBroker.state.isPastedYes(event, among: events) {
                 if let end = visibleBroker.session.handle(event, &visibleBroker.state) {
+                    if case .signal = end { visibleBroker.session.broker.mover?.hurry() }
                     finish()
                     return end
                 }

@@ -22,6 +22,7 @@ package struct BrokerServices: BrokerClients {
     /// Sends progress and results back to the console, as effects for it to apply.
     package var post: @Sendable ([PanelEffect]) -> Void
     package var reportProgress: @Sendable (MoveOrder, MoveTally) -> Void = { _, _ in }
+    package var permit = Permit()
 
     package init(
         endpoint: PollingClient.Endpoint, monitor: PollingClient, probe: (any ConfirmProbing)? = nil,

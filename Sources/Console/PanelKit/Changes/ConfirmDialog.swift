@@ -1,6 +1,7 @@
 package import WarrenChanges
 import WarrenConsoleKit
 package import WarrenManagementModel
+package import WarrenMessagesModel
 import WarrenMonitor
 package import WarrenTerminal
 
@@ -9,13 +10,15 @@ package import WarrenTerminal
 /// The focus starts on Cancel, so the user confirms with `y`, or with Tab and then Enter. If many messages would be
 /// lost, the user must type the object's name, or the number of objects. Neither pasted text nor a repeat of the key
 /// that opened the dialog can confirm it (see `Duration.confirmDelay`).
+///
+/// Each harm that the verb does not name is a box that starts empty. Confirming does everything but the unticked items.
 package struct ConfirmDialog: Sendable {
     /// The maximum age of the figures in the dialog. Once they are older, the object is read from the broker again.
     static let maxRadiusAge: Duration = .seconds(5)
     /// How long a new plan must have been on the screen before it counts as seen.
     package static let readingTime: Duration = .seconds(1)
 
-    package enum Focus: Hashable, Sendable { case cancel, option(Int), name, confirm }
+    package enum Focus: Hashable, Sendable { case cancel, harm(Int), option(Int), name, confirm }
 
     /// Why the name must be typed: many messages would be lost, their number is unknown, or the change always asks.
     package enum TypingReason: Hashable, Sendable { case manyMessages, unknown, always }
@@ -53,6 +56,7 @@ package struct ConfirmDialog: Sendable {
     /// Whether the user has toggled an option that alters the change, and the object has not been read again since.
     private var awaitsReadAfterToggle = false
     package private(set) var focus = Focus.cancel
+    package private(set) var acceptance = Acceptance()
     package private(set) var typedName = TextField()
     /// Why the name must be typed. The requirement stays if the number of messages falls later. It is lifted only if an
     /// unknown number turns out to be small.
@@ -92,6 +96,22 @@ package struct ConfirmDialog: Sendable {
         return consoleOrder.options.filter { radius.allowsOptions || !$0.isCondition }
     }
 
+    /// The harms that the user can tick.
+    package var harms: [Harm] { if case .known(let radius) = lookup { radius.harms } else { [] } }
+
+    /// Whether an unticked harm keeps the whole change from being made.
+    package var awaitsAcceptance: Bool {
+        guard case .known(let radius) = lookup else { return false }
+        return consoleOrder.order.obstacle(in: radius, accepting: acceptance) != nil
+    }
+
+    /// The index of the first unticked harm, which Space ticks while a button has the focus, unless it toggles the
+    /// ``copyOption`` or the user must type the object's name.
+    package var nextHarm: Int? {
+        guard copyOption == nil, !focusOrder.contains(.name) else { return nil }
+        return harms.firstIndex { !acceptance.covers($0) }
+    }
+
     /// The index of the option, usually "keep a copy", that Space toggles while a button has the focus. There is no
     /// such shortcut while the user must type the object's name.
     package var copyOption: Int? {
@@ -104,7 +124,7 @@ package struct ConfirmDialog: Sendable {
     package func confirmed(at now: Duration) -> ConsoleOrder {
         guard case .known(let radius) = lookup else { return consoleOrder }
         let isUnseen = now - radius.readAt < Self.readingTime
-        return consoleOrder.confirmed(after: isUnseen ? previousRadius ?? radius : radius)
+        return consoleOrder.confirmed(after: isUnseen ? previousRadius ?? radius : radius, accepting: acceptance)
     }
 
     /// What the user must type if a key is not enough: the object's name, or the number of objects.
@@ -121,7 +141,7 @@ package struct ConfirmDialog: Sendable {
         if case .failed = lookup { return controls + options.indices.map(Focus.option) }
         if typingReason != nil { controls.append(.name) }
         controls.append(.confirm)
-        return controls + options.indices.map(Focus.option)
+        return controls + harms.indices.map(Focus.harm) + options.indices.map(Focus.option)
     }
 
     /// Whether `y` confirms. Once the user has begun to type a name, `y` is a letter of that name.
@@ -129,7 +149,7 @@ package struct ConfirmDialog: Sendable {
 
     /// Whether the blast radius is known and, if it is required, the object's name has been typed correctly.
     package var canConfirm: Bool {
-        guard case .known = lookup else { return false }
+        guard case .known = lookup, !awaitsAcceptance else { return false }
         return typingReason == nil || typedName.text == textToType
     }
 
@@ -147,6 +167,8 @@ package struct ConfirmDialog: Sendable {
         isReadingAgain = false
         switch result {
         case .success(let radius):
+            // The focus must not end up on another harm than the one that the user was looking at.
+            if case .harm = focus, radius.harms.map(\.id) != harms.map(\.id) { focus = .cancel }
             if case .known(let previous) = lookup {
                 previousRadius = previous
                 if let change = radius.newConsequences(since: previous) { notice = "Meanwhile, \(change)." }
@@ -226,11 +248,17 @@ package struct ConfirmDialog: Sendable {
             typedName.handle(key)
         case (.right, .cancel): moveFocus(by: 1)
         case (.left, .confirm): moveFocus(by: -1)
-        // Space on a button toggles the option to keep a copy.
+        // Space on a button toggles the option to keep a copy, or else ticks a harm.
         case (" ", .cancel), (" ", .confirm):
-            guard let index = copyOption else { break }
-            focus = .option(index)
-            toggleOption(at: index)
+            if let index = copyOption {
+                focus = .option(index)
+                toggleOption(at: index)
+            } else if let index = nextHarm, isPastDelay {
+                focus = .harm(index)
+                acceptance.toggle(harms[index])
+            }
+        case (" ", .harm(let index)), (.enter, .harm(let index)):
+            if harms.indices.contains(index) { acceptance.toggle(harms[index]) }
         case (" ", .option(let index)), (.enter, .option(let index)): toggleOption(at: index)
         default: break
         }
@@ -246,6 +274,7 @@ package struct ConfirmDialog: Sendable {
         // Any other option alters what the change does, so discard what was read and read the object again.
         lookup = .pending
         previousRadius = nil
+        acceptance = Acceptance()
         notice = nil
         typingReason = nil
         typedName = TextField()

@@ -1,7 +1,7 @@
 package import WarrenChanges
 import WarrenDrillModel
 package import WarrenManagementModel
-import WarrenMessagesModel
+package import WarrenMessagesModel
 package import WarrenMonitor
 
 /// A ``ChangeOrder`` with what the console shows and does around it. The order's properties can be read directly.
@@ -95,9 +95,11 @@ package struct ConsoleOrder: Sendable {
 
     /// The change to send once the user has confirmed `radius`, with the undo that was read. `isCurrent` says that the plan
     /// was read just now, so that the executor need not check it.
-    package func confirmed(after radius: BlastRadius, isCurrent: Bool = false) -> ConsoleOrder {
+    package func confirmed(
+        after radius: BlastRadius, accepting acceptance: Acceptance = Acceptance(), isCurrent: Bool = false
+    ) -> ConsoleOrder {
         var confirmed = self
-        confirmed.order = order.confirmed(after: radius, isCurrent: isCurrent)
+        confirmed.order = order.confirmed(after: radius, accepting: acceptance, isCurrent: isCurrent)
         confirmed.undo = radius.undos[order.target]
         confirmed.steps = zip(steps, confirmed.order.steps).map { step, order in
             var step = step

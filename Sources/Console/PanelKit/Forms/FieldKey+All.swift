@@ -15,6 +15,7 @@ extension FieldKey {
     package static let configure = Self("configure")
     package static let contentType = Self("content type")
     package static let count = Self("count")
+    package static let byPolicy = Self("by policy")
     package static let deadLetterQueue = Self("dead-letter queue")
     package static let definition = Self("definition")
     package static let description = Self("description")

@@ -20,6 +20,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     case transientMessages = "transient-messages"
     case autoDeleteQueue = "auto-delete-queue"
     case queueExpiry = "queue-expiry"
+    case readingPolicy = "reading-policy"
     case dropHead = "drop-head"
     case messageExpiry = "message-expiry"
     case deliveryLimit = "delivery-limit"
@@ -69,6 +70,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .transientMessages: "A durable classic queue holds transient messages."
         case .autoDeleteQueue: "A durable queue is deleted with its last consumer."
         case .queueExpiry: "A durable queue is deleted when it is not used."
+        case .readingPolicy: "A policy with which Warren lifted a delivery limit is still in force."
         case .dropHead: "A full queue drops its oldest messages."
         case .messageExpiry: "Messages expire without a dead-letter exchange."
         case .deliveryLimit: "A quorum queue has a delivery limit and no dead-letter exchange."
@@ -104,7 +106,8 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
             .brokenAlternate, .shovelWithoutTarget,
             .forwardingUnconfirmed:
             .confirms
-        case .transientExchange, .transientQueue, .transientMessages, .autoDeleteQueue, .queueExpiry, .dropHead,
+        case .transientExchange, .transientQueue, .transientMessages, .autoDeleteQueue, .queueExpiry, .readingPolicy,
+            .dropHead,
             .messageExpiry, .deadLetterMissing, .deadLetterUnroutable, .deadLetterCycle, .deadLetterUnsafe,
             .backlogDeleted, .brokenBinding, .selectorLost:
             .durability

@@ -6,8 +6,11 @@ extension Auditor {
     /// Findings about messages that are lost in a restart, or when the queue is deleted.
     func lifetimeFindings(for queue: AuditedQueue) -> [Finding] {
         guard queue.isDurable else { return [transientQueueFinding(for: queue)] }
-        return [transientMessagesFinding(for: queue), autoDeleteFinding(for: queue), queueExpiryFinding(for: queue)]
-            .compactMap { $0 }
+        return [
+            transientMessagesFinding(for: queue), autoDeleteFinding(for: queue), queueExpiryFinding(for: queue),
+            readingPolicyFinding(for: queue),
+        ]
+        .compactMap { $0 }
     }
 
     private func transientQueueFinding(for queue: AuditedQueue) -> Finding {
@@ -55,6 +58,16 @@ extension Auditor {
                 + "dead-lettered.",
             remedy: "Remove \(queue.hasArgument("expires") ? "x-expires" : "expires from its policy"), unless the "
                 + "queue is meant to be temporary.")
+    }
+
+    private func readingPolicyFinding(for queue: AuditedQueue) -> Finding? {
+        let policy = policies.matching(queue.id, PolicySubject(queueType: queue.info.type))
+        guard let name = policy?.name, ReadingPolicy.isName(name) else { return nil }
+        return finding(
+            .readingPolicy, .warning, queue,
+            loss:
+                "Warren set the policy \(name) to read this queue. It lifts the delivery limit, and hides changes of other policies.",
+            remedy: "Clear that policy once the queue has no unacknowledged messages.")
     }
 
     /// Whether the queue receives only the broker's log. Transient messages and limits are not reported for such a

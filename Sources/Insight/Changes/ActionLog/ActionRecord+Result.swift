@@ -20,7 +20,7 @@ extension ActionRecord {
             outcome = .accepted
             if !result.atRisk.isEmpty { atRisk = result.atRisk.map(\.clause) }
             switch result {
-            case .removed(let count), .returned(let count, _): self.count = count
+            case .removed(let count), .returned(let count, _, _): self.count = count
             case .moved(let tally, _):
                 count = tally.moved
                 error = tally.problem

@@ -119,7 +119,7 @@ package struct Conversion {
         try await requirePermissions()
         var settings = plan.temporary
         // Record the user's choice on the broker, so that a run that resumes this one knows it.
-        if template.allowsReaddressing { settings.arguments[ConversionPlan.readdressingArgument] = true }
+        if template.accepted.contains(.lostRoutes) { settings.arguments[ConversionPlan.readdressingArgument] = true }
         try await endpoint.declareQueue(vhost: temporary.vhost, name: temporary.name, settings: settings)
         return ready
     }
@@ -141,7 +141,7 @@ package struct Conversion {
     /// default exchange. Unless the user allows readdressing, each message must also return through its original
     /// exchange, so those exchanges must be writable and must not deliver it to other queues.
     private func requireWayBack(hasMessages: Bool) async throws(EndpointError) {
-        let mustKeepExchanges = hasMessages && !template.allowsReaddressing
+        let mustKeepExchanges = hasMessages && !template.accepted.contains(.lostRoutes)
         let advice =
             "so retries through a message's exchange would be lost; empty the queue first, or use --allow-readdressing"
         if mustKeepExchanges, !plan.sharedExchanges.isEmpty {
@@ -389,12 +389,12 @@ package struct Conversion {
         var order = template
         order.from = source
         order.conversionLeg = isWayBack ? .back : .out
-        if plan.hasAllowedReaddressing { order.allowsReaddressing = true }
+        if plan.hasAllowedReaddressing { order.accepted.insert(.lostRoutes) }
         if isWayBack {
             order.target = .queue(queue.name)
             // Also move messages that were published over another protocol, because the temporary queue must end up
             // empty.
-            order.allowsConversion = true
+            order.accepted.insert(.lostFields)
         }
         return order
     }

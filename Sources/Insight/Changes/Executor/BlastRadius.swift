@@ -1,12 +1,13 @@
 import WarrenBasics
 package import WarrenManagementModel
+package import WarrenMessagesModel
 
 /// What a change would affect, read from the broker shortly before the user confirms it.
 package struct BlastRadius: Sendable {
     /// The maximum number of messages that a change may destroy without the user having to type the queue's name.
     package static let typedNameLimit = 10_000
 
-    /// How many messages the change destroys; nil if the broker does not provide the number.
+    /// How many messages the verb itself destroys; nil if the broker does not provide the number.
     package var lostMessages: Int?
     /// Whether the user must type the object's name, however few messages are lost.
     package var needsTypedName: Bool
@@ -20,6 +21,14 @@ package struct BlastRadius: Sendable {
     var ownConsequences: [Consequence: Consequence.Extent] = [:]
     /// What else happens to the order's own targets, besides what ``describe`` says.
     var ownImpacts: [Impact] = []
+    /// The harms that ``effects`` does not know of.
+    var ownHarms: [Harm] = []
+    /// The harms of ``effects``, each with the part of the change that causes it; nil unless the change has parts.
+    var harmsOfParts: [Harm]?
+    /// The queues whose messages a purge must take one by one, because the broker's purge could delete others too.
+    var selectivelyPurged: Set<QueueID> = []
+    /// For a move or a conversion: the sentences that a dialog shows only on request. Nil for any other change.
+    package internal(set) var details: [String]?
     /// What the change does to other objects and their messages.
     package var effects: SideEffects
     /// What may be lost, delayed or duplicated, in whole sentences.
@@ -53,7 +62,8 @@ package struct BlastRadius: Sendable {
     /// Describes what the change will do, including how old the figures may be at `now`.
     package func sentences(at now: Duration) -> [String] {
         let (decision, remarks) = description(at: now)
-        return [decision].compactMap { $0 } + impacts.map(\.sentence) + remarks
+        return [decision].compactMap { $0 } + harms.map(\.sentenceWithPart) + impacts.map(\.sentence) + remarks
+            + (details ?? [])
     }
 
     /// The sentence that says what the user decides, and the remarks that follow the ``impacts``.
@@ -62,10 +72,13 @@ package struct BlastRadius: Sendable {
         return (sentences.first, Array(sentences.dropFirst()))
     }
 
-    /// Every consequence of the decision.
+    /// The consequences that happen only if the user accepts them by their names.
+    package var harms: [Harm] { (harmsOfParts ?? effects.harms) + effects.planHarms + ownHarms }
+
+    /// Every other consequence of the decision.
     package var impacts: [Impact] {
-        let risks = (warnings + effects.planWarnings).map { Impact(.risk, .now, $0) }
-        return risks + effects.impacts + ownImpacts
+        let risks = warnings.map { Impact(.risk, .now, $0) } + effects.planWarnings.map(Impact.init(warning:))
+        return risks + effects.impacts.filter { $0.harm == nil } + ownImpacts
     }
 
     private func age(at now: Duration) -> String {
@@ -79,12 +92,22 @@ package struct BlastRadius: Sendable {
     package var sideEffectSentences: [String] { warnings + effects.planWarnings + effects.sentences }
 
     /// Whether the change has no warnings or harmful side effects, and does not require typing the object's name.
-    package var isHarmless: Bool { effects.isHarmless && warnings.isEmpty && !needsTypedName }
+    package var isHarmless: Bool { effects.isHarmless && warnings.isEmpty && ownHarms.isEmpty && !needsTypedName }
 
-    /// Whether the change and its side effects destroy many messages; nil if the broker does not provide the number.
-    package var losesManyMessages: Bool? {
-        guard let lostMessages else { return nil }
-        let totalLost = [lostMessages, effects.lostMessages].saturatedSum
-        return totalLost > Self.typedNameLimit
+    /// Whether the verb destroys many messages; nil if the broker does not provide the number.
+    package var losesManyMessages: Bool? { lostMessages.map { $0 > Self.typedNameLimit } }
+}
+
+extension BlastRadius {
+    /// The plan of a move: what the user decides, and where the messages go.
+    init(moving summary: String, _ effects: SideEffects) {
+        self.init(effects: effects) { _ in [summary] + effects.planDestinations }
+        details = effects.planDetails
     }
+}
+
+extension Harm {
+    /// The sentence, after the part that causes the harm if there is one.
+    package var sentenceWithPart: String { part.map { "\($0.title.capitalizedFirst): \(sentence)" } ?? sentence }
+    package var headlineWithPart: String { part.map { "\($0.title.capitalizedFirst): \(headline)" } ?? headline }
 }

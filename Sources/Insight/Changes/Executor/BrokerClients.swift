@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenManagementModel
 package import WarrenMessagesModel
 
@@ -8,6 +9,8 @@ package protocol BrokerClients: Sendable {
     var mover: (any MessageMoving)? { get }
     /// Shows how far a move has got. One order may make several moves.
     var reportProgress: @Sendable (MoveOrder, MoveTally) -> Void { get }
+    /// What the running order may do beyond its verb. The executor sets it.
+    var permit: Permit { get set }
 }
 
 extension BrokerClients {
@@ -17,12 +20,19 @@ extension BrokerClients {
         -> MoveTally
     {
         guard let mover = holder ?? mover else { throw .notBegun("the move", reason: "no AMQP address is known") }
-        return try await mover.move(order, at: endpoint) { reportProgress(order, $0) }
+        return try await mover.move(permitted(order), at: endpoint) { reportProgress(order, $0) }
+    }
+
+    /// A move with the harms that the user has accepted for the running order.
+    package func permitted(_ order: MoveOrder) -> MoveOrder {
+        var order = order
+        order.accepted.formUnion(permit.risks)
+        return order
     }
 
     /// The length of a queue at this moment; nil if it cannot be asked over AMQP.
-    func length(of queue: QueueID) async -> QueueLength? {
-        await (mover as? any QueuePurging)?.lengths(of: [queue], at: endpoint)[queue]
+    func length(of queue: QueueID) async throws(EndpointError) -> QueueLength? {
+        try await (mover as? any QueuePurging)?.lengths(of: [queue], at: endpoint)[queue]
     }
 
     /// Casts the endpoint to the protocol of an optional feature.

@@ -30,7 +30,8 @@ extension ChangeOrder {
             operations: steps.flatMap(\.operations), kind: kind, request: steps,
             readBlastRadius: { source, effects throws(EndpointError) in
                 if let removal = QueueRemoval(steps) { return try await removal.readGroup(source, effects) }
-                var radius = BlastRadius { _ in summary + effects.planDetails }
+                var radius = BlastRadius { _ in summary + (kind == .conversion ? [] : effects.planDetails) }
+                if kind == .conversion { radius.details = effects.planDetails }
                 radius.objects = lines
                 return radius
             },
@@ -38,6 +39,7 @@ extension ChangeOrder {
                 throw .notBegun("the change", reason: "a group is carried out step by step")
             },
             usesAMQP: steps.contains(where: \.usesAMQP))
+        order.parts = steps.map(\.asPart)
         order.group = Group(steps: steps, summary: summary, lines: lines)
         return order
     }

@@ -1,4 +1,5 @@
 package import WarrenManagementModel
+package import WarrenMessagesModel
 package import WarrenMonitor
 
 /// One change to a broker: its description, its target, what it affects and how it is made. The ``Executor`` carries it
@@ -11,6 +12,10 @@ package struct ChangeOrder: Sendable {
     /// The operations that it consists of, from which its ``SideEffects`` are computed. Empty only if it does not
     /// change the broker.
     package var operations: [BrokerOperation]
+    /// Reads the further operations that depend on the broker's state, such as the policies of a new queue.
+    var readOperations: (@Sendable (PlanSource) async throws(EndpointError) -> [BrokerOperation])?
+    /// The ``operations`` in the order in which they are sent, if some can be left out.
+    var parts: [Part] = []
     package var kind: Kind
     /// The parameters of the change that are written to the action log. They never include a message body, which may be
     /// confidential.
@@ -45,6 +50,8 @@ package struct ChangeOrder: Sendable {
 
     /// What was confirmed, and this order's place among its steps; nil if the executor has nothing to compare with.
     private(set) var approval: (plan: Approval, position: Int)?
+    /// What the user has accepted beyond the verb.
+    private(set) var permit = Permit()
     /// False once the user has been asked again because a count had grown.
     var mayAskAboutGrowth = true
     /// False for a group whose later steps are planned differently once the first is done.
@@ -117,13 +124,18 @@ package struct ChangeOrder: Sendable {
     package var title: String { "\(words.verb) \(words.title)" }
 
     /// The order to carry out once the user has confirmed `radius`. The executor first compares the broker with that plan,
-    /// unless `isCurrent` says that it was read just now.
-    package func confirmed(after radius: BlastRadius, isCurrent: Bool = false) -> ChangeOrder {
+    /// unless `isCurrent` says that it was read just now. The order avoids each harm of the plan that `acceptance` does not
+    /// cover, or is refused.
+    package func confirmed(
+        after radius: BlastRadius, accepting acceptance: Acceptance = Acceptance(), isCurrent: Bool = false
+    ) -> ChangeOrder {
+        let harms = radius.harms
         let approval = isCurrent ? nil : Approval(of: self, after: radius)
         func approved(_ step: ChangeOrder, at position: Int) -> ChangeOrder {
             var step = step
             step.perform = step.performAsConfirmed?(radius) ?? step.perform
             step.approval = approval.map { ($0, position) }
+            step.permit = Permit(harms, acceptance, step: isGroup ? step : nil, among: steps)
             return step
         }
         guard isGroup else { return approved(self, at: 0) }
@@ -132,17 +144,17 @@ package struct ChangeOrder: Sendable {
         return order
     }
 
-    /// Reads everything that a confirmation shows: the blast radius, with the side effects on other objects. The user
-    /// must type the name if the change gives up a safeguard or destroys an unknown number of messages.
+    /// Reads everything that a confirmation shows: the blast radius, with the side effects on other objects.
     package func readConsequences(_ source: PlanSource) async -> Result<BlastRadius, EndpointError> {
         do throws(EndpointError) {
-            let effects = try await SideEffects.read(operations, from: source)
+            var reader = SideEffectReader(source)
+            let effects = try await reader.effects(of: operations + (try await readOperations?(source) ?? []))
             var radius = try await readBlastRadius(source, effects)
             radius.effects = effects
             if let warning = try await baseline?.warning(at: source.endpoint, about: words.noun) {
                 radius.warnings.insert(warning, at: 0)
             }
-            if effects.needsOwnConfirmation || effects.losesUncountedMessages { radius.needsTypedName = true }
+            if !parts.isEmpty, !effects.harms.isEmpty { radius.harmsOfParts = try await reader.harms(of: parts) }
             return .success(radius)
         } catch {
             return .failure(error)
@@ -150,6 +162,8 @@ package struct ChangeOrder: Sendable {
     }
 
     func run(_ clients: any BrokerClients) async -> Result<OrderResult, EndpointError> {
+        var clients = clients
+        clients.permit = permit
         do throws(EndpointError) { return .success(try await perform(clients)) } catch { return .failure(error) }
     }
 }

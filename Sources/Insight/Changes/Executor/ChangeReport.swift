@@ -34,8 +34,9 @@ extension ChangeOrder {
         case .purgedAbout(0?): "accepted; the statistics showed no messages, but that is only an estimate"
         case .purgedAbout(let count?): "about \(count.counting("message")) deleted (an estimate from the statistics)"
         case .purgedAbout(nil): "accepted; the number of deleted messages is unknown"
-        case .returned(let count, let atRisk):
-            "\(count.counting("message")) put back" + (atRisk.map { "; " + $0.clause } ?? "")
+        case .returned(let count, let atRisk, let outcome):
+            (["\(count.counting("message")) put back"] + [atRisk?.clause].compactMap { $0 } + outcome.clauses).joined(
+                separator: "; ")
         case .compared(let comparison): comparison.summary
         case .published(let isRouted): isRouted ? "routed to at least one queue" : "unroutable, the message was dropped"
         case .moved(let tally, let move):
@@ -47,7 +48,7 @@ extension ChangeOrder {
     fileprivate func rating(of result: OrderResult) -> ChangeReport.Rating {
         switch result {
         case .accepted, .unchanged, .declared, .removed, .purgedAbout, .compared: .success
-        case .returned(_, let atRisk): atRisk == nil ? .success : .warning
+        case .returned(_, let atRisk, let outcome): atRisk == nil && outcome.clauses.isEmpty ? .success : .warning
         case .published(let isRouted): isRouted ? .success : .failure
         case .moved(let tally, _): rating(of: tally)
         case .converted(let conversion) where conversion.problem != nil: .failure

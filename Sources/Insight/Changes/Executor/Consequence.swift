@@ -1,6 +1,7 @@
 import WarrenAudit
 import WarrenBasics
 import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenTopology
 
 /// A kind of harm that a plan names. Two plans of one order are compared by these, and by their ``Extent``.
@@ -17,7 +18,7 @@ enum Consequence: Hashable, Sendable {
     case overflow(QueueID, isDeadLettered: Bool)
     case refusedDeadLetters(QueueID), deletedDeadLetters(QueueID)
     case deletedQueues, deletedExchanges, deletedBindings, deletedBacklogs
-    case uncountedLoss, missingSafeguard
+    case harm(Harm.ID)
     case warning(SideEffects.Warning)
     case finding(Rule)
     /// A warning that exists only as a sentence, and the queue whose plan has it.
@@ -53,6 +54,7 @@ extension BlastRadius {
         var all = ownConsequences.merging(effects.consequences) { $1 }
         all[.loss] = Consequence.Extent(messages: lostMessages.map { [$0, effects.lostMessages].saturatedSum })
         for warning in warnings { all[.sentence(warning)] = Consequence.Extent() }
+        for harm in harms { all[.harm(harm.id)] = Consequence.Extent() }
         return all
     }
 
@@ -103,8 +105,7 @@ extension SideEffects {
         for (queue, sentences) in planWarningsByQueue {
             for sentence in sentences { all[.sentence(sentence, about: queue)] = .init() }
         }
-        if losesUncountedMessages { all[.uncountedLoss] = .init() }
-        if needsOwnConfirmation { all[.missingSafeguard] = .init() }
+
         return all
     }
 }

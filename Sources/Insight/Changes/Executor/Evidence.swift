@@ -1,6 +1,7 @@
 import WarrenCluster
 import WarrenDiagnosis
 package import WarrenManagementModel
+import WarrenTopology
 
 /// The broker state that proves that a change was carried out. It is checked if the broker did not respond to the
 /// change.

@@ -1,7 +1,9 @@
 package import Foundation
+import WarrenBasics
 package import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenMonitor
+import WarrenTopology
 
 /// Plans changes and carries them out. Every key and command that changes a queue, a message or a definition calls it.
 ///
@@ -89,7 +91,7 @@ package struct Executor: Sendable {
     }
 
     /// Logs an order, carries it out and logs its result. Nothing is sent if the broker is locked, if it lacks a
-    /// majority that the order needs, if it no longer fits the confirmed plan, or if the first line cannot be logged. No
+    /// majority that the order needs, if it no longer fits the confirmed plan, if that plan has a harm that was not accepted, or if the first line cannot be logged. No
     /// order is sent twice.
     ///
     /// - Parameter reads: Those of a plan that was read just now, with no question and no other change since.
@@ -100,6 +102,9 @@ package struct Executor: Sendable {
             try await SharedReads.use(reads) { () throws(EndpointError) in try await checkMajority(for: order) }
             if let surprise = try await check(order) {
                 return Outcome(result: .failure(surprise.error), surprise: surprise)
+            }
+            if let harm = order.permit.obstacle {
+                throw .notBegun("the change", reason: "this was not accepted: \(harm.headline)")
             }
             record = ActionRecord(order, endpoint: clients.endpoint.address, time: Date())
             try log.append(record)
@@ -178,8 +183,11 @@ extension BrokerOperation {
 extension ActionRecord {
     /// The record of an order about to be sent.
     package init(_ order: ChangeOrder, endpoint: String, time: Date) {
+        var settings = order.logged
+        let accepted = order.permit.risks.sorted().map { JSONValue.string($0.rawValue) }
+        if !accepted.isEmpty { settings["accepted"] = .array(accepted) }
         self.init(
-            action: order.words.verb, kind: order.words.noun, target: order.target, settings: order.logged,
+            action: order.words.verb, kind: order.words.noun, target: order.target, settings: settings,
             endpoint: endpoint, time: time)
     }
 }

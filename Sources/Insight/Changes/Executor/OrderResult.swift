@@ -16,7 +16,7 @@ package enum OrderResult: Hashable, Sendable {
     /// Definitions were compared, perhaps after an import.
     case compared(DefinitionsComparison)
     /// This many messages were read and then requeued.
-    case returned(Int, atRisk: MessagesAtRisk? = nil)
+    case returned(Int, atRisk: MessagesAtRisk? = nil, ReturnOutcome = ReturnOutcome())
     /// Messages were moved or copied.
     case moved(MoveTally, by: MoveOrder)
     /// A conversion to a quorum queue has finished, was rolled back, or has stopped halfway.
@@ -25,7 +25,7 @@ package enum OrderResult: Hashable, Sendable {
     /// The messages that the broker could have dropped during the change, and that are not known to have survived.
     package var atRisk: [MessagesAtRisk] {
         switch self {
-        case .returned(_, let atRisk): atRisk.map { [$0] } ?? []
+        case .returned(_, let atRisk, _): atRisk.map { [$0] } ?? []
         case .moved(let tally, _): tally.atRisk
         case .converted(let conversion): conversion.atRisk
         case .accepted, .removed, .purgedAbout, .unchanged, .declared, .published, .compared: []

@@ -1,5 +1,6 @@
 package import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenTopology
 
 /// Where the plan of an order reads the broker's state.
 package struct PlanSource: Sendable {
@@ -53,7 +54,7 @@ package struct PlanSource: Sendable {
 
         // No other connection may ask an exclusive queue.
         let sharedQueues = queues.filter { $0.exclusive != true }.map(\.id)
-        var lengths = await counter?.lengths(of: sharedQueues, at: endpoint) ?? [:]
+        var lengths = try await counter?.lengths(of: sharedQueues, at: endpoint) ?? [:]
         // Where AMQP cannot tell, only the next report of a quorum queue can show that it is still empty.
         let hasDoubtfulZero = queues.contains { queue in
             guard queue.type == .quorum, queue.messages == 0 else { return false }
@@ -62,7 +63,7 @@ package struct PlanSource: Sendable {
         if hasDoubtfulZero {
             do { try await Task.sleep(for: broker.statisticsInterval + Self.reportMargin) } catch { throw .cancelled }
             queues.updateCounts(from: try await latestCounts(of: queues.map(\.id)))
-            lengths = await counter?.lengths(of: sharedQueues, at: endpoint) ?? [:]
+            lengths = try await counter?.lengths(of: sharedQueues, at: endpoint) ?? [:]
         }
         for index in queues.indices {
             if let length = lengths[queues[index].id] { queues[index].updateCounts(from: length) }

@@ -1,5 +1,8 @@
+import WarrenBasics
 package import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenMonitor
+import WarrenTopology
 
 extension ChangeOrder {
     package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> ChangeOrder {
@@ -45,16 +48,30 @@ extension NewQueue {
             // Dead-lettering requires the permissions to read the queue and to write to the exchange.
             order.permissions += [(deadLetters.id.name, .declare), (id.name, .consume), ("", .publish)]
         }
+        if deadLetters != nil || !policyKeys.queue.isEmpty {
+            order.readOperations = { source throws(EndpointError) in
+                try await missingPolicies(at: source.endpoint).map(BrokerOperation.setPolicy)
+            }
+        }
+        if !policyKeys.queue.isEmpty { order.logged["policy"] = .object(policyKeys.queue) }
         order.readBlastRadius = { source, effects throws(EndpointError) in
             let created = try await missingQueues(at: source.endpoint).reversed().compactMap {
                 $0.id == id ? queueSentence : deadLetterSentence
             }
             let summary = created.isEmpty ? "Nothing needs to be declared." : created.joined(separator: " ")
-            return BlastRadius { _ in [summary] + effects.planDetails }
+            let exemption = try await missingPolicies(at: source.endpoint).first { $0.id == deadLetters?.id }
+            let remarks =
+                exemption.map { ["\($0.name) gets a policy of its own, so that it keeps its messages."] } ?? []
+            var radius = BlastRadius { _ in [summary] + remarks + effects.planDetails }
+            radius.ownHarms = try await harms(among: effects, at: source.endpoint)
+            return radius
         }
         order.perform = { clients throws(EndpointError) in
             let missing = try await missingQueues(at: clients.endpoint)
-            if missing.isEmpty { return .unchanged }
+            let policies = try await missingPolicies(at: clients.endpoint)
+            if missing.isEmpty, policies.isEmpty { return .unchanged }
+            let staging = PolicyStaging(endpoint: clients.endpoint)
+            for policy in policies where policy.id != id { try await staging.set(policy) }
             for (queue, settings) in missing {
                 do throws(EndpointError) {
                     try await clients.endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: settings)
@@ -67,10 +84,21 @@ extension NewQueue {
                     }
                 }
             }
+            // Only now does each dead letter have its target.
+            for policy in policies where policy.id == id { try await staging.set(policy) }
             let isPlain = settings.arguments.isEmpty || settings.arguments == ["x-queue-type": "classic"]
             return isPlain ? .accepted : .declared(arguments: settings.arguments.pairs)
         }
         return order
+    }
+
+    /// The limits from which Warren cannot exempt a new dead-letter queue.
+    private func harms(among effects: SideEffects, at endpoint: any Inspecting) async throws(EndpointError) -> [Harm] {
+        guard let id = deadLetters?.id, try await endpoint.existingQueue(id) == nil else { return [] }
+        return effects.warnings.sorted { $0.key < $1.key }.compactMap { warning, names in
+            guard case .deadLettersLimited(let policy, _) = warning, names.contains(id.name) else { return nil }
+            return Harm(.lostMessages, to: [id.name], "Warren cannot exempt \(id.name) from the policy \(policy).")
+        }
     }
 
     /// The queues to declare. The dead-letter queue comes first, so that every dead letter has a target.

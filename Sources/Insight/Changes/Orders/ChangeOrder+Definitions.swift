@@ -9,14 +9,16 @@ extension ChangeOrder {
         let request = comparison.request
         let differencesToSend = comparison.differences.filter(\.isSent)
 
-        return ChangeOrder(
+        var order = ChangeOrder(
             words: Words(
                 verb: "import", inProgress: "Importing", noun: "definitions", title: "from \(request.source.name)"),
             target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), operations: comparison.operations,
             logged: comparison.sentCountsByKind,
             readBlastRadius: { _, _ in
                 let sentences = comparison.sentences(isFiltered: isFiltered)
-                return BlastRadius { _ in sentences }
+                var radius = BlastRadius { _ in sentences }
+                radius.ownHarms = comparison.harmsToOtherBrokers
+                return radius
             },
             perform: { clients throws(EndpointError) in
                 let currentComparison: DefinitionsComparison
@@ -25,7 +27,7 @@ extension ChangeOrder {
                 guard currentComparison.differences.filter(\.isSent) == differencesToSend else {
                     throw .notBegun("the import", reason: "the broker has changed since the comparison; compare again")
                 }
-                try await currentComparison.send(to: clients.endpoint)
+                try await currentComparison.send(to: clients.endpoint, omitting: clients.permit.omittedParts)
                 // If the import has changed Warren's own login, do not compare again. The broker may reject that
                 // request, which would make a successful import look like a failure.
                 guard currentComparison.loginWarning == nil else { return .accepted }
@@ -33,6 +35,8 @@ extension ChangeOrder {
                 return (try? await request.afterImport.compare(with: clients.endpoint)).map(OrderResult.compared)
                     ?? .accepted
             })
+        order.parts = comparison.parts
+        return order
     }
 
     /// Writes the definitions of the broker, or of one vhost, to a new file. It changes nothing on the broker, but is an

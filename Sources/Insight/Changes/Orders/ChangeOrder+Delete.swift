@@ -28,7 +28,7 @@ extension ChangeOrder {
                 let type = try await endpoint.listedQueue(id, withStatistics: false).type
                 brokerChecks = type == nil || type == .classic
                 if ifEmpty { try await endpoint.requireNoMessages(in: id) }
-                if !brokerChecks, let length = await clients.length(of: id) {
+                if !brokerChecks, let length = try await clients.length(of: id) {
                     if ifEmpty, length.ready > 0 {
                         throw .notBegun("the deletion", reason: "the queue is no longer empty")
                     }

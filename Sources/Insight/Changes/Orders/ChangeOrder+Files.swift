@@ -79,6 +79,7 @@ extension ChangeOrder {
             var radius = try await readBlastRadius(source, effects)
             radius.warnings +=
                 trackedFile.map { RestoreNotes.warnings(about: $0, order, on: source.endpoint.address) } ?? []
+            radius.ownHarms += trackedFile.map { RestoreNotes.harms(of: $0, order, on: source.endpoint.address) } ?? []
             return radius
         }
         restore.perform = { clients throws(EndpointError) in

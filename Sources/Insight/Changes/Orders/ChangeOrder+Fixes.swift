@@ -124,7 +124,7 @@ extension FixStep {
             try await endpoint.declareExchange(
                 vhost: id.vhost, name: id.name, settings: ExchangeSettings(type: "fanout"))
         case .bind(let binding): try await endpoint.bind(binding)
-        case .setPolicy(let policy, _): try await endpoint.setPolicy(policy)
+        case .setPolicy(let policy, _): try await PolicyStaging(endpoint: endpoint).set(policy)
         case .addMember(let id, let node):
             try await Self.addMember(of: id, on: node, at: try require((any ReplicaInspecting).self))
         case .synchronise(let id):

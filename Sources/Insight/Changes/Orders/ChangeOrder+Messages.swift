@@ -17,7 +17,7 @@ extension ChangeOrder {
                 queue: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
                 button: order.target == .nowhere ? "Drop" : "Start"),
             target: order.from, operations: [.move(order, to: otherVhost)], logged: order.logged, request: order,
-            readBlastRadius: { _, effects in BlastRadius { _ in [summary ?? order.summary] + effects.planDetails } },
+            readBlastRadius: { _, effects in BlastRadius(moving: summary ?? order.summary, effects) },
             perform: { clients throws(EndpointError) in .moved(try await clients.move(order), by: order) },
             // Reading a queue delivers its messages, so even a copy from a queue counts as a change.
             onlyReads: order.keeps && !usesAMQP, usesAMQP: usesAMQP)
@@ -29,15 +29,13 @@ extension ChangeOrder {
         var conversion = ChangeOrder(
             words: Words(verb: "convert", inProgress: "Converting", queue: order.from.name),
             target: order.from, operations: [.convertQueue(order.from)], kind: .conversion,
-            readBlastRadius: { _, effects in BlastRadius { _ in effects.planDetails } },
+            readBlastRadius: { _, effects in
+                var radius = BlastRadius { _ in Array(effects.planDetails.prefix(1)) }
+                radius.details = Array(effects.planDetails.dropFirst())
+                return radius
+            },
             perform: conversionWork(order), usesAMQP: true)
         conversion.permissions = [(order.from.name, .declare), (order.from.name, .consume)]
-        // If the user accepts the risk, the conversion may also give messages another exchange or routing key.
-        var riskyOrder = order
-        riskyOrder.allowsReaddressing = true
-        conversion.performAsConfirmed = { [riskyOrder] in
-            conversionWork($0.effects.needsOwnConfirmation ? riskyOrder : order)
-        }
         return conversion
     }
 
@@ -47,7 +45,9 @@ extension ChangeOrder {
                 throw .notBegun("the conversion", reason: "no AMQP address is known")
             }
             return .converted(
-                try await Conversion.run(order, at: clients.endpoint, by: mover) { clients.reportProgress($0, $1) })
+                try await Conversion.run(clients.permitted(order), at: clients.endpoint, by: mover) {
+                    clients.reportProgress($0, $1)
+                })
         }
     }
 }
@@ -57,6 +57,6 @@ extension BlastRadius {
     package init(_ plan: MovePlan) {
         var effects = SideEffects.empty
         effects.add(plan)
-        self.init(effects: effects) { [effects] _ in [plan.order.summary] + effects.planDetails }
+        self.init(moving: plan.order.summary, effects)
     }
 }

@@ -17,11 +17,7 @@ extension ChangeOrder {
                 return BlastRadius { age in ["Applies \(policy.settings) to \(reach) (\(age))."] }
             },
             perform: { clients throws(EndpointError) in
-                if policy.isOperator {
-                    try await clients.endpoint.configuring.set([.operatorPolicy(policy)])
-                } else {
-                    try await clients.endpoint.setPolicy(policy)
-                }
+                try await PolicyStaging(endpoint: clients.endpoint).set(policy)
                 return .accepted
             }, evidence: .policy(policy))
     }

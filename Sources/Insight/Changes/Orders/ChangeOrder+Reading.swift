@@ -1,3 +1,4 @@
+import Foundation
 import WarrenBasics
 import WarrenManagementModel
 package import WarrenMessagesModel
@@ -16,31 +17,49 @@ extension ChangeOrder {
             target: lookOrder.from, operations: [.move(lookOrder)], logged: ["count": .integer(lookOrder.count)],
             request: request,
             readBlastRadius: { source, effects throws(EndpointError) in
-                guard let sendBack else { return BlastRadius { _ in [holdingSummary] + effects.planDetails } }
+                guard let sendBack else { return BlastRadius(moving: holdingSummary, effects) }
                 return try await radius(ofSendingBack: sendBack, effects, at: source.endpoint)
             }, perform: perform,
             usesAMQP: true)
     }
 
-    /// The text of the dialog that confirms sending dead letters back to their origin. Normally a second dialog follows
-    /// once the messages have been read. Cancelling that one requeues them. So if the queue could drop requeued
-    /// messages, this dialog is the only one, and carries all the warnings.
+    /// The plan for sending dead letters back to their origin. Normally a second dialog follows once the messages have
+    /// been read. If putting them back takes precautions, this question is the only one, and covers the move too.
     private static func radius(ofSendingBack sendBack: MoveOrder, _ effects: SideEffects, at endpoint: any Inspecting)
         async throws(EndpointError) -> BlastRadius
     {
         let plan = try await MovePlan.read(sendBack, at: endpoint)
-        guard plan.isHarmedByReturn else {
-            return BlastRadius { _ in
-                [
-                    sendBack.summary,
-                    "The messages are read first. You then see where they will go, and confirm.",
-                ] + effects.planDetails
-            }
-        }
         let notice = MoveNotice(plan)
-        return BlastRadius(needsTypedName: notice.risksLoss, warnings: notice.targetWarnings) { _ in
-            [sendBack.summary, MoveNotice.onlyQuestion] + notice.destinations
+        guard plan.isHarmedByReturn else {
+            var radius = BlastRadius { _ in
+                [sendBack.summary] + notice.destinations + ["The messages are read first, and then you confirm."]
+            }
+            radius.details = effects.planDetails
+            return radius
         }
+        var radius = BlastRadius(warnings: notice.targetWarnings) { _ in [sendBack.summary] + notice.destinations }
+        radius.ownHarms = notice.harms.filter { harm in !effects.planHarms.contains { $0.id == harm.id } }
+        radius.details = (notice.details + effects.planDetails).uniqued()
+        return radius
+    }
+
+    /// Removes the listed messages of `order` from their queue, and keeps them in the file of `copy`.
+    package static func drop(_ order: MoveOrder, description: String, keeping copy: QueueCopy, perform: @escaping Work)
+        -> ChangeOrder
+    {
+        var drop = move(order)
+        drop.words = Words(verb: "drop from", inProgress: "Dropping from", queue: order.from.name, button: "Drop")
+        drop.readBlastRadius = { _, _ throws(EndpointError) in
+            try copy.checkRoom(forBytes: order.listed.map(\.size).saturatedSum)
+            var radius = BlastRadius { _ in [description, "They are first saved to a copy: \(copy.path)"] }
+            radius.undos[copy.queue] = Undo(targets: [copy.queue], steps: [.move(copy.restoreOrder)])
+            return radius
+        }
+        drop.perform = { clients throws(EndpointError) in
+            FileManager.default.createPrivateDirectory(copy.directory)
+            return try await perform(clients)
+        }
+        return drop
     }
 
     /// Deletes the listed messages of `order`, which `description` describes.

@@ -40,9 +40,9 @@ extension ChangeOrder {
             return BlastRadius(needsTypedName: isLogin) { age in
                 let loginWarning: [String] =
                     isLogin ? ["This console is logged in as this user, and stops working at once."] : []
-                let closingNote = connections.isEmpty ? "" : ", which the broker closes"
+
                 return loginWarning + [
-                    "It has \(connectionsText)\(closingNote) (\(age)).",
+                    "It has \(connectionsText) (\(age)).",
                     vhosts.isEmpty
                         ? "It has no permissions." : "Its permissions in \(Figures.some(vhosts)) are deleted.",
                     "This cannot be undone.",
@@ -106,7 +106,11 @@ extension ChangeOrder {
         return clear("permission", id, title: "permission of \(name) in \(vhost)") { endpoint throws(EndpointError) in
             let user = try await ListedUser.read(endpoint, user: name)
             guard let permission = user.permission(in: vhost) else { throw .notFound(id.description) }
-            var sentences = ["The broker will refuse connections of \(name) to this vhost. Open connections stay."]
+            let keepsConnections = try await !endpoint.capabilities().has(.permissionsCloseConnections)
+            var sentences = [
+                "The broker will refuse connections of \(name) to this vhost."
+                    + (keepsConnections ? " Open connections stay." : "")
+            ]
             if isLogin { sentences.append("This console is logged in as \(name), and will no longer see its queues.") }
             sentences.append("Now: \(permission.expressions)")
             if !user.topicPermissions(in: vhost).isEmpty { sentences.append("Its topic permissions stay.") }

@@ -1,5 +1,6 @@
 import WarrenBasics
 package import WarrenManagementModel
+import WarrenMessagesModel
 
 extension ChangeOrder {
     /// Adds or changes a vhost. If `metadata` is nil, only the vhost's limits change.
@@ -82,10 +83,14 @@ extension BlastRadius {
             [
                 "\(queueCount.counting("queue")) with \(messagesText) "
                     + "will be deleted (\(age)).",
-                "\(connectionCount.counting("connection")) will be closed.",
+
                 "Also deleted: \(otherLosses.joined(separator: "; ")).",
                 "This cannot be undone.",
             ]
+        }
+        if connectionCount > 0 {
+            let sentence = "\(connectionCount.counting("connection")) will be closed."
+            radius.ownHarms = [Harm(.closedConnections, to: [name], sentence)]
         }
         radius.ownConsequences[.deletedQueues] = .init(objects: Set(queues?.map(\.name) ?? []))
         return radius

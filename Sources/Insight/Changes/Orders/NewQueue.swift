@@ -14,6 +14,8 @@ package struct NewQueue: Sendable {
         package var messageTTL: Int?
         package var isDurable = true
         package var isAutoDelete = false
+        /// Whether the limits and the dead-letter queue are set by a policy, which applications need not repeat.
+        package var usesPolicy = false
         /// Further arguments. They override those that follow from the other options.
         package var arguments: [String: JSONValue] = [:]
 
@@ -40,8 +42,11 @@ package struct NewQueue: Sendable {
     }
 
     let id: QueueID
+    let type: QueueType
     let settings: QueueSettings
     private(set) var deadLetters: (id: QueueID, settings: QueueSettings)?
+    /// The settings that the queue and its dead-letter queue get from policies of their own, instead of arguments.
+    private(set) var policyKeys: (queue: [String: JSONValue], deadLetters: [String: JSONValue]) = ([:], [:])
 
     /// `vhosts` supplies the default queue type. `broker` is nil if it has not answered yet.
     package init(_ options: Options, among vhosts: [VhostInfo], on broker: EndpointCapabilities?) throws(Problem) {
@@ -55,6 +60,7 @@ package struct NewQueue: Sendable {
                 field: .type, text: "this broker has \(types.map(\.rawValue).joined(separator: " and ")) queues")
         }
         try Self.check(options, for: type)
+        self.type = type
         // Most clients give no type, and most brokers refuse their declaration (406) if the queue was created with one.
         // But RabbitMQ applies a vhost's default type to a declaration without one, so "classic" must then be explicit.
         let hasDefaultType = defaultType != nil || traits.has(.alwaysHasDefaultQueueType)
@@ -69,11 +75,19 @@ package struct NewQueue: Sendable {
             if type == .quorum, traits.has(.defaultDeliveryLimitNowOrLater) {
                 deadLetterSettings.arguments["x-delivery-limit"] = .integer(QueueRules.unreachableDeliveryLimit)
             }
+            if options.usesPolicy, let limit = deadLetterSettings.arguments.removeValue(forKey: "x-delivery-limit") {
+                policyKeys.deadLetters = ["delivery-limit": limit]
+            }
             deadLetters = (QueueID(vhost: id.vhost, name: name), deadLetterSettings)
         }
+        if options.usesPolicy { policyKeys.queue = Self.asPolicyKeys(exchange(&arguments, with: [:])) }
         settings = QueueSettings(
             durable: options.isDurable, autoDelete: options.isAutoDelete, type: declaredType,
             arguments: arguments.merging(options.arguments) { $1 })
+    }
+
+    private static func asPolicyKeys(_ arguments: [String: JSONValue]) -> [String: JSONValue] {
+        Dictionary(uniqueKeysWithValues: arguments.map { (String($0.key.dropFirst("x-".count)), $0.value) })
     }
 
     private static func check(_ options: Options, for type: QueueType) throws(Problem) {
@@ -127,11 +141,17 @@ package struct NewQueue: Sendable {
 
     /// Describes everything that is created. Empty for a plain queue.
     package var sentences: [String] {
-        settings.arguments.isEmpty ? [] : [queueSentence, deadLetterSentence].compactMap { $0 }
+        guard !settings.arguments.isEmpty || !policyKeys.queue.isEmpty else { return [] }
+        let hasOnlyType = settings.arguments.keys.allSatisfy { $0 == "x-queue-type" }
+        let duty =
+            hasOnlyType ? nil : "Applications must declare it with the same arguments, unless you set them by policy."
+        return [queueSentence, deadLetterSentence, duty].compactMap { $0 }
     }
 
     var queueSentence: String {
-        settings.arguments.isEmpty ? "Creates \(id.name)." : "Creates \(id.name) with \(settings.arguments.pairs)."
+        let arguments = settings.arguments.isEmpty ? "" : " with \(settings.arguments.pairs)"
+        let policy = policyKeys.queue.isEmpty ? "" : ", and a policy with \(policyKeys.queue.pairs)"
+        return "Creates \(id.name)\(arguments)\(policy)."
     }
 
     var deadLetterSentence: String? {

@@ -38,6 +38,8 @@ package struct QueueCopy: Hashable, Sendable {
     package var order: MoveOrder {
         var order = MoveOrder(from: queue, to: .file(path))
         order.safetyCopies = directory
+        // The messages are to be deleted, so a copy that lacks some fields is better than none.
+        order.accepted = [.lostFields]
         return order
     }
 
@@ -84,7 +86,7 @@ package struct QueueCopy: Hashable, Sendable {
     package var deletion: ChangeOrder {
         var deletion = replacing(.deleteQueue(queue)) { clients throws(EndpointError) in
             // Refuse before the backlog is taken from a running worker. Only AMQP knows of one that has just begun.
-            var consumers = await clients.length(of: queue)?.consumers
+            var consumers = try await clients.length(of: queue)?.consumers
             if consumers == nil {
                 consumers = try await clients.endpoint.queue(vhost: queue.vhost, name: queue.name).consumers
             }
@@ -100,6 +102,7 @@ package struct QueueCopy: Hashable, Sendable {
     private func moveAndDelete(_ clients: any BrokerClients) async throws(EndpointError) -> MoveTally {
         var tally = try await clients.move(order)
         do throws(EndpointError) {
+            if tally.returning.isUnproven { tally.problem = tally.problem ?? "it is not known to be empty" }
             if tally.problem == nil {
                 let reasonNotDeleted = try await deleteIfEmpty(clients, &tally)
                 tally.problem = reasonNotDeleted

@@ -184,16 +184,14 @@ private struct MessageTotal {
 }
 
 extension BlastRadius {
-    /// What a purge destroys: the ready messages, and on some brokers the delayed messages and dead letters.
+    /// What a purge destroys. The broker's own purge would delete the delayed messages and dead letters too.
     package static func purging(_ queues: [QueueInfo], on broker: BrokerTraits = .unknown, remarks: [String] = [])
         -> BlastRadius
     {
-        func loss(of queue: QueueInfo) -> Int? { queue.messagesReady.map { [$0, queue.heldBack].saturatedSum } }
+
         let ready = MessageTotal(queues, \.messagesReady)
         let unacked = MessageTotal(queues, \.messagesUnacknowledged)
-        let heldBack = MessageTotal(queues, \.heldBack).known
-
-        var radius = BlastRadius(lostMessages: MessageTotal(queues, loss).exact) { age in
+        var radius = BlastRadius(lostMessages: ready.exact) { age in
             var sentences = [
                 ready.isComplete || ready.known > 0
                     ? "\(ready.text.capitalizedFirst) ready will be deleted (\(age))."
@@ -205,11 +203,24 @@ extension BlastRadius {
             }
             return sentences + remarks
         }
-        if heldBack > 0 {
-            let opening = broker.has(.purgesHeldMessages) ? "Also deleted" : "May also delete"
-            radius.ownImpacts.append(Impact(.loss, .now, "\(opening): \(heldBackText(heldBack, in: queues))"))
+        for queue in queues {
+            radius.ownConsequences[.purge(queue.id)] = .init(messages: queue.messagesReady)
+            let canConsume = queue.obstacleToConsuming == nil
+            // The counts are seconds old. So a queue that may hold messages back is treated as if it did, if that is quick.
+            let isSuspected = broker.has(.purgesHeldMessages) && queue.mayHoldBack(on: broker)
+            let isSmall = queue.messagesReady ?? 0 <= typedNameLimit
+            if canConsume, queue.heldBack > 0 || (isSuspected && isSmall) { radius.selectivelyPurged.insert(queue.id) }
+            guard queue.heldBack > 0 else { continue }
+            let headline = "Also delete \(heldBackText(queue.heldBack, in: [queue]))"
+            let sentence =
+                canConsume
+                ? "Not purged: \(heldBackText(queue.heldBack, in: [queue]))"
+                : "\(headline) Warren cannot spare them, because it cannot consume from \(queue.name)."
+            radius.ownHarms.append(
+                Harm(
+                    .lostMessages, to: [queue.name], sentence, headline: headline,
+                    else: canConsume ? .precaution : .refusal))
         }
-        for queue in queues { radius.ownConsequences[.purge(queue.id)] = .init(messages: loss(of: queue)) }
         return radius
     }
 
@@ -265,5 +276,13 @@ extension BlastRadius {
         guard holding.allSatisfy({ $0.messagesDeadLettered == 0 }), adjectives.count == 1, let word = adjectives.first
         else { return "\(count.counting("message")) delayed or kept as dead letters." }
         return "\(count.counting("\(word) message"))."
+    }
+}
+
+extension QueueInfo {
+    /// Whether its settings let it keep dead letters or delay retries.
+    fileprivate func mayHoldBack(on broker: BrokerTraits) -> Bool {
+        let rules = QueueRules(self, on: broker)
+        return rules.keepsDeadLetters || rules["delayed-retry-type"] != nil
     }
 }

@@ -48,6 +48,13 @@ package struct LossCondition: Hashable, Comparable, Sendable {
         ![.dropsRejected, .dropsAfterFailures, .deadLettersAfterMilliseconds].contains(kind)
     }
 
+    /// Whether it can cost the messages that a queue has already, and not only later ones. A length limit is left out,
+    /// because its effect on them is counted.
+    func concernsBacklog(on broker: BrokerTraits) -> Bool {
+        if kind == .dropsAfterMilliseconds { return !broker.has(.expiryIsSetOnArrival) }
+        return isRetention || kind == .dropsRejected || kind == .deletedAfterMilliseconds
+    }
+
     /// Whether it is the size or age limit of a stream.
     var isRetention: Bool { [.retainsBytes, .retainsMilliseconds].contains(kind) }
 

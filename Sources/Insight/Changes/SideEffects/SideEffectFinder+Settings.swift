@@ -10,6 +10,13 @@ extension SideEffectFinder {
             policy.isOperator = true
             try apply(.setPolicy(policy))
         case .vhost(let vhost): if let type = vhost.defaultQueueType { try setDefaultQueueType(type, in: vhost.name) }
+        case .permission(let permission) where try topology.broker().has(.permissionsCloseConnections):
+            let old = try topology.permissions(in: permission.vhost).first { $0.user.exact == permission.user.exact }
+            if let old, old != permission { try closeConnections(of: permission.user, to: permission.vhost) }
+        // Unlike a permission, even a user's first topic permission narrows the access.
+        case .topicPermission(let topic) where try topology.broker().has(.permissionsCloseConnections):
+            let isUnchanged = try topology.topicPermissions(in: topic.vhost).contains(topic)
+            if !isUnchanged { try closeConnections(of: topic.user, to: topic.vhost) }
         case .permission(let permission):
             try warnOfWriteRestriction(for: permission.user, in: permission.vhost, to: permission.write)
         case .topicPermission(let topic):
@@ -27,10 +34,24 @@ extension SideEffectFinder {
     mutating func clear(_ id: Setting.ID) throws(Part) {
         switch id.kind {
         case .operatorPolicy: try apply(.clearPolicy(ObjectID(vhost: id.vhost, name: id.name), isOperator: true))
-        case .user: closedConnections += try topology.connections().filter { $0.user.exact == id.name.exact }
+        case .user: try closeConnections(of: id.name, to: nil)
+        case .permission where try topology.broker().has(.permissionsCloseConnections),
+            .topicPermission where try topology.broker().has(.permissionsCloseConnections):
+            try closeConnections(of: id.name, to: id.vhost)
         // Removing a permission has the same effect as an empty expression, which allows nothing.
         case .permission: try warnOfWriteRestriction(for: id.name, in: id.vhost, to: "")
         case .vhost, .topicPermission, .userLimit, .vhostLimit, .globalParameter, .tracing: break
+        }
+    }
+
+    /// Records that the broker closes a user's connections to one vhost, or to all if that is nil.
+    private mutating func closeConnections(of user: String, to vhost: String?) throws(Part) {
+        for connection in try topology.connections() where connection.user.exact == user.exact {
+            guard vhost == nil || connection.vhost.exact == vhost.exact else { continue }
+            closedConnections.append(connection)
+            // Several connections may have the same client name.
+            let isNameUnique = effects.warnings[.connectionsClosed(user: user)]?.contains(connection.title) != true
+            warn(.connectionsClosed(user: user), of: isNameUnique ? connection.title : connection.name)
         }
     }
 

@@ -110,6 +110,16 @@ struct SideEffectFinder {
         effects.warnings[warning, default: []].insert(name)
     }
 
+    /// Records that a warning harms the messages that a queue has now, if it has any.
+    private mutating func expose(_ id: QueueID, to warning: SideEffects.Warning) throws(Part) {
+        guard let queue = try topology.queueWithStatistics(id), queue.messages != 0 else { return }
+        // A queue expires only while it is unused.
+        if case .newLoss(let loss) = warning, loss.kind == .deletedAfterMilliseconds, queue.consumers ?? 0 > 0 {
+            return
+        }
+        effects.exposedQueues[warning, default: []].insert(id.name)
+    }
+
     // MARK: Declarations
 
     private mutating func declare(_ id: QueueID, _ settings: QueueSettings) throws(Part) {
@@ -137,8 +147,6 @@ struct SideEffectFinder {
             let id = plan.names.queue
             edits.newQueues[id] = QueueInfo(id, plan.outcome.settings)
             if let policy = plan.outcome.policy { try apply(.setPolicy(policy)) }
-            // Messages that get another exchange or routing key may no longer reach the queue when they are retried.
-            if plan.readdressesMessages { effects.needsOwnConfirmation = true }
             try warnOfShovels(publishingToConverted: id)
         }
     }
@@ -224,7 +232,9 @@ struct SideEffectFinder {
                 let target = try topology.settings(of: queue.id).flatMap({
                     QueueRules($0, on: .unknown).deadLetterExchange
                 })
-                if isDeleted(target) { warn(.deadLettersLost, of: queue.name) }
+                guard isDeleted(target) else { continue }
+                warn(.deadLettersLost, of: queue.name)
+                try expose(queue.id, to: .deadLettersLost)
             }
             for exchange in try topology.exchanges(in: vhost) where !isDeleted(exchange.name) {
                 if isDeleted(try topology.alternate(of: exchange)) { warn(.alternateLost, of: exchange.name) }
@@ -398,7 +408,8 @@ struct SideEffectFinder {
             if oldRules.keepsDeadLetters { try followWaitingDeadLetters(of: queue.id, from: oldRules, to: rules) }
             if rules.deadLettersMore(than: oldRules) { newDeadLetterSources.append(queue.id) }
             newRules[queue.id] = rules
-            if mayPushOutMessages(of: queue, from: oldRules, to: rules, on: broker) {
+            let isStaged = after.policies(of: queue).contains { edits.replaces($0) && $0.limitsAndRefuses }
+            if mayPushOutMessages(of: queue, from: oldRules, to: rules, isStaged: isStaged, on: broker) {
                 newlyLimitedQueues.append((queue.id, rules))
             }
         }
@@ -460,11 +471,14 @@ struct SideEffectFinder {
 
     /// Whether new rules change a queue's length limit or overflow mode, and make it drop the messages above the limit.
     private func mayPushOutMessages(
-        of queue: QueueInfo, from oldRules: QueueRules, to rules: QueueRules, on broker: EndpointCapabilities
+        of queue: QueueInfo, from oldRules: QueueRules, to rules: QueueRules, isStaged: Bool,
+        on broker: EndpointCapabilities
     ) -> Bool {
         // RabbitMQ applies a classic queue's new limit before its new overflow mode. So a queue that is switched to
-        // rejecting publishes still drops its excess once (findings/policy-drops-before-it-refuses.sh).
-        let dropsFirst = broker.has(.dropsBeforeRefusing) && queue.type != .quorum && !oldRules.refusesWhenFull
+        // rejecting publishes still drops its excess once (findings/policy-drops-before-it-refuses.sh), unless
+        // Warren can set the mode in a step before (`isStaged`).
+        let dropsFirst =
+            broker.has(.dropsBeforeRefusing) && queue.type != .quorum && !oldRules.refusesWhenFull && !isStaged
         let changesLimit = rules.maxLength != oldRules.maxLength || rules.maxBytes != oldRules.maxBytes
         let changesLimitOrMode = changesLimit || rules.dropsHead != oldRules.dropsHead
         let dropsExcess = !rules.refusesWhenFull || dropsFirst
@@ -491,7 +505,9 @@ struct SideEffectFinder {
             if fillsSooner, condition.kind == .deadLettersAfterMilliseconds { continue }
             // The broker does not report a stream's size or age, so only the upper bound of its loss is known.
             let count = queue.type == .stream ? try topology.queueWithStatistics(queue.id)?.messages : nil
-            if queue.type == .stream, count ?? .max > BlastRadius.typedNameLimit { effects.mayLoseMany = true }
+            if condition.concernsBacklog(on: try topology.broker().traits) {
+                try expose(queue.id, to: .newLoss(condition))
+            }
             warn(.newLoss(condition), of: queue.name + (count.map { " (up to \($0.counting("message")))" } ?? ""))
         }
     }
@@ -543,7 +559,7 @@ struct SideEffectFinder {
                 batches.append(Batch(exchange: target, key: new.deadLetterKey, count: waiting, origins: [id]))
             }
         } else {
-            if queue.messages == nil { effects.mayLoseMany = true }
+            if queue.messages == nil { try expose(id, to: .atLeastOnceEnds) }
             if waiting > 0 { effects.deletedDeadLetters[id] = waiting }
         }
     }
@@ -571,8 +587,10 @@ struct SideEffectFinder {
         }
         let total = [readyBefore, count].saturatedSum
         let delayed = try topology.broker().has(.limitCountsDelayed) ? queue.messagesDelayed ?? 0 : 0
-        let excess = min(total, rules.excess(of: [total, delayed].saturatedSum, in: queue))
-        readyCounts[queue.id] = total - excess
+        let countedTotal = [total, delayed].saturatedSum
+        let droppable = try topology.broker().has(.limitDropsDelayed) ? countedTotal : total
+        let excess = min(droppable, rules.excess(of: countedTotal, in: queue))
+        readyCounts[queue.id] = max(0, total - excess)
         guard excess > 0 else { return }
         var overflow = effects.overflows[queue.id] ?? SideEffects.Overflow()
         overflow.count = [overflow.count, excess].saturatedSum

@@ -11,10 +11,17 @@ struct SideEffectReader {
     /// each dialog by seconds.
     private static let maxAuditedQueues = 2_000
     /// The policy keys that can make a queue drop messages.
-    private static let limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
+    static let limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
 
     let endpoint: any Inspecting
     var topology = TopologyExcerpt()
+
+    init(endpoint: any Inspecting) { self.endpoint = endpoint }
+
+    init(_ source: PlanSource) {
+        endpoint = source.endpoint
+        topology.counts = source
+    }
 
     /// Predicts the side effects of making these changes together: the finder's results, the plans of moves and
     /// conversions, and the findings that the audit would add.
@@ -42,6 +49,31 @@ struct SideEffectReader {
         // drop the audit's findings about that limit.
         if !finder.conversions.isEmpty { effects.expectedFindings.removeAll { $0.rule == .deliveryLimit } }
         return effects
+    }
+
+    /// Finds out which parts of a change do harm, when they are made in their order. Each is judged after the harmless
+    /// ones before it.
+    mutating func harms(of parts: [ChangeOrder.Part]) async throws(EndpointError) -> [Harm] {
+        var harmless: [BrokerOperation] = []
+        var harms: [Harm] = []
+        var undecided = [parts[...]]
+        while let next = undecided.popLast() {
+            let operations = harmless + next.flatMap(\.operations)
+            let found = try await answer { topology throws(TopologyExcerpt.Part) in
+                try SideEffectFinder(operations, in: topology).effects.harms
+            }
+            if found.isEmpty {
+                harmless = operations
+            } else if next.count > 1 {
+                undecided += [next.dropFirst(next.count / 2), next.prefix(next.count / 2)]
+            } else {
+                for var harm in found {
+                    harm.part = next.first?.id
+                    harms.append(harm)
+                }
+            }
+        }
+        return harms
     }
 
     /// Prefetches the lists that the audit will need, with concurrent requests instead of one by one. On a large broker
@@ -79,7 +111,9 @@ struct SideEffectReader {
         throws(EndpointError)
     {
         for conversion in conversions {
-            guard case .success(let plan) = conversion.plan, !plan.warnings.isEmpty else { continue }
+            guard case .success(let plan) = conversion.plan else { continue }
+            effects.planHarms += plan.harms
+            if plan.warnings.isEmpty { continue }
             effects.planWarningsByQueue[conversion.queue] = plan.lastingWarnings
         }
         if conversions.count == 1 {
@@ -128,6 +162,7 @@ struct SideEffectReader {
         if orders.count > 1, onlySavesQueues {
             let plans = try await MovePlan.read(saving: orders.map(\.order), at: endpoint)
             let warnings = plans.map { (queue: $0.order.from, lines: MoveNotice($0).warnings) }
+            effects.planHarms += plans.flatMap { MoveNotice($0).harms }
             for (queue, lines) in warnings where !lines.isEmpty { effects.planWarningsByQueue[queue] = lines }
             effects.planWarnings += Self.merge(warnings)
             return
@@ -243,9 +278,11 @@ extension SideEffects {
     package mutating func add(_ plan: MovePlan) {
         let notice = MoveNotice(plan)
         addWarnings(notice.warnings, ofPlanFor: plan.order.from)
-        planDetails += notice.destinations + notice.details
-        if plan.limitsUnsavedMessages, !notice.warnings.isEmpty { risksUnsavedMessages = true }
-        if notice.risksLoss { needsOwnConfirmation = true }
+        planDestinations += notice.destinations
+        planDetails += notice.details
+        planHarms += notice.harms
+        if plan.limitsUnsavedMessages, !notice.warnings.isEmpty || !notice.harms.isEmpty { risksUnsavedMessages = true }
+
     }
 
     /// Whether these side effects already report the problem that an audit finding describes, in which case the less

@@ -1,11 +1,15 @@
 import WarrenAudit
 import WarrenBasics
 import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenTopology
 
 extension SideEffects {
     /// The side effects in whole sentences, the worst first.
     package var sentences: [String] { impacts.map(\.sentence) }
+
+    /// The side effects that the user must accept, without those of the plans of moves.
+    var harms: [Harm] { impacts.compactMap(\.harm) }
 
     var impacts: [Impact] {
         let droppingOverflows = overflows.filter { !$0.value.isDeadLettered }
@@ -27,7 +31,9 @@ extension SideEffects {
             },
             impact(.note, counting: deadLetters) { total, names in "The dead letters (\(total)) go to \(names)." },
             Self.deletion(.risk, of: exchanges.map(\.name), "auto-delete exchange"),
-            warnings.sorted { $0.key < $1.key }.map { $0.key.impact(on: $0.value.sorted()) },
+            warnings.sorted { $0.key < $1.key }.map {
+                $0.key.impact(on: $0.value.sorted(), exposing: exposedQueues[$0.key] ?? [])
+            },
             Self.impacts(of: findings + expectedFindings),
             Self.impact(.risk, listing: mayResend.sorted(), after: "Messages in flight may arrive twice"),
             Self.deletion(.note, of: bindings.map { "\($0.source) → \($0.destination)" }, "binding"),
@@ -50,7 +56,8 @@ extension SideEffects {
         let names = largestFirst.map { $0.key.name + (counts.count > 1 ? " (\($0.value.grouped))" : "") }
         let total = estimatePrefix + Array(counts.values).saturatedSum.counting("message")
         let headline = wording(total, names.namedOrCounted(as: "queue"))
-        return [Impact(severity, .now, wording(total, Figures.some(names)), headline: headline)]
+        let impact = Impact(severity, .now, wording(total, Figures.some(names)), headline: headline)
+        return [severity == .loss ? impact.harming(.lostMessages, counts.keys.map(\.name)) : impact]
     }
 
     /// A fact followed by names, which the headline leaves out if they are many; none if `names` is empty.
@@ -65,7 +72,10 @@ extension SideEffects {
         let messages =
             counts.count < queues.count ? "an unknown number of messages" : counts.saturatedSum.counting("message")
         let areEmpty = queues.allSatisfy { $0.messages == 0 }
-        return deletion(areEmpty ? .risk : .loss, of: queues.map(\.name), noun, " with \(messages)")
+        let filledQueues = queues.filter { $0.messages != 0 }.map(\.name)
+        return deletion(areEmpty ? .risk : .loss, of: queues.map(\.name), noun, " with \(messages)").map {
+            $0.harming(.lostMessages, filledQueues)
+        }
     }
 
     /// An impact such as "Also deletes 2 bindings: …", or none if `names` is empty.
@@ -88,7 +98,8 @@ extension SideEffects {
                 "The temporary queue of the shovel \(Figures.some(shovels)) is deleted. Messages in it, and those published meanwhile, are lost."
             )
         }
-        return sentences.map { Impact(.loss, .now, $0) }
+        let filledBacklogs = backlogs.filter { $0.count != 0 }.map(\.forwarder.id.name).uniqued()
+        return sentences.map { Impact(.loss, .now, $0).harming(.lostMessages, filledBacklogs) }
     }
 
     private static func sentence(forLinkBacklogs links: [Backlog]) -> String {
@@ -120,9 +131,20 @@ extension SideEffects {
 }
 
 extension SideEffects.Warning {
-    fileprivate func impact(on names: [String]) -> Impact {
+    /// `exposedQueues` are those of ``SideEffects/exposedQueues``.
+    fileprivate func impact(on names: [String], exposing exposedQueues: Set<String>) -> Impact {
         let headline = headline(about: names)
-        return Impact(gravity.severity, gravity.timing, sentence(about: Figures.some(names)), headline: headline)
+        let impact = Impact(gravity.severity, gravity.timing, sentence(about: Figures.some(names)), headline: headline)
+        switch self {
+        case .connectionsClosed(let user): return impact.harming(.closedConnections, [user])
+        case .automaticAcks, .returnAtDeliveryLimit, .shovelDrops, .linkWithoutQueue, .inFlightLost, .unknownOwner,
+            .unknownConsumers, .unknownCount, .unknownPattern, .unknownRoute:
+            return impact.harming(.lostMessages, names)
+        case .deadLettersLost: return impact.harming(.lostRoutes, exposedQueues)
+        case .newLoss(let condition) where condition.kind == .dropsRejected:
+            return impact.harming(.lostRoutes, exposedQueues)
+        default: return impact.harming(.lostMessages, exposedQueues)
+        }
     }
 
     private var gravity: (severity: Impact.Severity, timing: Impact.Timing) {
@@ -135,6 +157,7 @@ extension SideEffects.Warning {
             .rehashedByModulus, .historyReplayed, .unknownExchangeType, .partition, .retentionAppliedAgain,
             .atLeastOnceEnds, .mirrorsEnd, .appliesToQuorumQueues:
             (.risk, .now)
+        case .connectionsClosed: (.risk, .now)
         case .shovelRedeclares, .shovelMayLoseTarget, .defaultQueueType, .shardsStranded: (.risk, .later)
         case .policyReplaced: (.note, .now)
         case .backlogKeepsExpiry: (.note, .later)
@@ -147,6 +170,7 @@ extension SideEffects.Warning {
     private func headline(about names: [String]) -> String {
         let queues = names.namedOrCounted(as: "queue")
         return switch self {
+        case .connectionsClosed(let user): "The broker closes \(names.count.counting("connection")) of \(user)."
         case .automaticAcks: "Unprocessed messages from \(queues) are lost, not requeued."
         case .returnAtDeliveryLimit: "Messages at the delivery limit are dropped from \(queues)."
         case .deadLettersLost: "Dead letters are dropped from \(queues): no dead-letter exchange."
@@ -165,6 +189,8 @@ extension SideEffects.Warning {
 
     private func sentence(about names: String) -> String {
         switch self {
+        case .connectionsClosed(let user):
+            "The broker closes the connections of \(user), and many workers then exit: \(names)."
         case .automaticAcks:
             "Messages from \(names) are consumed with automatic acks. Those that were sent but not processed yet are lost, not requeued."
         case .returnAtDeliveryLimit:

@@ -19,6 +19,7 @@ package struct SideEffects: Hashable, Sendable {
 
     /// A harmful effect that occurs later, or that cannot be counted. Warnings are shown in the order of these cases.
     package enum Warning: Hashable, Comparable, Sendable {
+        case connectionsClosed(user: String)
         case automaticAcks, returnAtDeliveryLimit
         case shovelDrops(target: String)
         case shovelStalls(target: String)
@@ -65,8 +66,8 @@ package struct SideEffects: Hashable, Sendable {
     /// The names of the objects that each warning is about.
     package var warnings: [Warning: Set<String>] = [:]
 
-    /// Whether a warning stands for an immediate loss that cannot be counted and may be large.
-    var mayLoseMany = false
+    /// For a warning that may concern only later messages: the queues whose present ones it harms too.
+    var exposedQueues: [Warning: Set<String>] = [:]
     /// The backlogs that are deleted because their shovels or links stop.
     var backlogs: [Backlog] = []
     /// The shovels and links that keep their messages when they stop, and may send those in flight again.
@@ -74,14 +75,15 @@ package struct SideEffects: Hashable, Sendable {
     /// Sentences from the plans of moves and conversions: their warnings, and the details of what they will do.
     package var planWarnings: [String] = []
     package var planDetails: [String] = []
+    /// How many messages go where, according to those plans.
+    package var planDestinations: [String] = []
+    package var planHarms: [Harm] = []
     /// The same warnings as each queue's own plan has them, however many queues are planned together.
     var planWarningsByQueue: [QueueID: [String]] = [:]
     /// Whether a requeue can drop the messages of a move, so that those on their way are at risk.
     package var risksUnsavedMessages = false
     /// How far an earlier run has got, if the change converts a single queue.
     package var conversionStage: ConversionPlan.Stage?
-    /// Whether a plain "yes" is not enough to confirm, because a plan gives up a safeguard against losing messages.
-    package var needsOwnConfirmation = false
     /// The number of queues that are under a policy which the changes set; nil if that was not worked out.
     var queuesUnderSetPolicies: Int?
     /// The warnings and critical findings that the audit would add.
@@ -103,14 +105,12 @@ package struct SideEffects: Hashable, Sendable {
         // Build a value that has only the fields that need no confirmation. It equals `self` exactly if all other
         // fields are empty.
         let harmless = SideEffects(
-            mayResend: mayResend, planDetails: planDetails, conversionStage: conversionStage,
+            mayResend: mayResend, planDetails: planDetails, planDestinations: planDestinations,
+            conversionStage: conversionStage,
             queuesUnderSetPolicies: queuesUnderSetPolicies,
             expectedFindings: expectedFindings, notChecked: notChecked)
         return self == harmless
     }
-
-    /// Whether the side effects destroy messages whose number is unknown.
-    package var losesUncountedMessages: Bool { mayLoseMany || backlogs.contains { $0.count == nil } }
 
     /// Whether the side effects may destroy messages, now or later.
     var mayDestroyMessages: Bool {
@@ -140,12 +140,7 @@ package struct SideEffects: Hashable, Sendable {
     package static func read(_ changes: [BrokerOperation], at endpoint: any Inspecting) async throws(EndpointError)
         -> SideEffects
     {
-        try await read(changes, from: PlanSource(endpoint))
-    }
-
-    static func read(_ changes: [BrokerOperation], from source: PlanSource) async throws(EndpointError) -> SideEffects {
-        var reader = SideEffectReader(endpoint: source.endpoint)
-        reader.topology.counts = source
+        var reader = SideEffectReader(PlanSource(endpoint))
         return try await reader.effects(of: changes)
     }
 

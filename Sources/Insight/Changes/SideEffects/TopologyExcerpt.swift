@@ -1,5 +1,5 @@
 import WarrenAudit
-package import WarrenManagementModel
+import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenTopology
 
@@ -58,7 +58,7 @@ struct TopologyExcerpt: Sendable {
     private var consumersByVhost: [String: [ConsumerInfo]?] = [:]
     private var policiesByVhost: [String: [PolicyInfo]] = [:]
     private var queueCounts: [String: Int] = [:]
-    private var permissionsByVhost: [String: [PermissionInfo]] = [:]
+    private var permissionsByVhost: [String: [Setting]] = [:]
     private var connectionsByName: [String: [ConnectionInfo]] = [:]
     private var allConnections: [ConnectionInfo]?
     private var allVhosts: [VhostInfo]?
@@ -91,8 +91,12 @@ struct TopologyExcerpt: Sendable {
         try known(allConnections ?? connectionsByName[name], else: .connection(name)).first { $0.name == name }
     }
 
+    func topicPermissions(in vhost: String) throws(Part) -> [TopicPermissionInfo] {
+        try known(permissionsByVhost[vhost], else: .permissions(vhost)).topicPermissions
+    }
+
     func permissions(in vhost: String) throws(Part) -> [PermissionInfo] {
-        try known(permissionsByVhost[vhost], else: .permissions(vhost))
+        try known(permissionsByVhost[vhost], else: .permissions(vhost)).permissions
     }
 
     func conversions(of ids: [QueueID]) throws(Part) -> [Conversion] { try known(plans[ids], else: .conversions(ids)) }
@@ -346,8 +350,8 @@ struct TopologyExcerpt: Sendable {
             connectionsByName[name] = try await endpoint.connections(ListRequest(nameFilter: name)).items
         case .connection, .connections: allConnections = try await endpoint.everyConnection(vhost: nil)
         case .permissions(let vhost):
-            permissionsByVhost[vhost] = try await endpoint.configuring.settings([.permission], vhost: vhost, name: nil)
-                .permissions
+            permissionsByVhost[vhost] = try await endpoint.configuring.settings(
+                [.permission, .topicPermission], vhost: vhost, name: nil)
         case .conversions(let ids):
             plans[ids] = zip(ids, try await ConversionPlan.read(ids, at: endpoint)).map(Conversion.init)
         case .queueCount(let vhost):
@@ -447,15 +451,6 @@ struct TopologyExcerpt: Sendable {
             var queue = $0
             queue.effectivePolicyDefinition = policies.definition(of: queue)
             return queue
-        }
-    }
-}
-
-extension Inspecting {
-    /// Like `queue(vhost:name:)`, but returns nil instead of throwing if the queue does not exist.
-    package func existingQueue(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
-        do throws(EndpointError) { return try await queue(vhost: id.vhost, name: id.name) } catch .notFound {
-            return nil
         }
     }
 }

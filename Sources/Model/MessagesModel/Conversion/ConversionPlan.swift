@@ -45,10 +45,8 @@ package struct ConversionPlan: Sendable {
     package private(set) var sharedExchanges: [String] = []
     /// The permissions needed to republish the messages through their original exchanges.
     package private(set) var permissions: Set<WritePermission> = []
-    /// Whether messages now in the queue may get a different exchange or routing key ("readdressing"), so that their
-    /// retries no longer reach the queue. The user must confirm that separately.
-    package private(set) var readdressesMessages = false
-
+    /// What the conversion does to the messages that are in the queue now, if the user accepts it.
+    package private(set) var harms: [Harm] = []
     /// Whether the user allowed readdressing in the run that was interrupted.
     package private(set) var hasAllowedReaddressing = false
     /// The argument of the temporary queue that records ``hasAllowedReaddressing``.
@@ -90,7 +88,7 @@ package struct ConversionPlan: Sendable {
                 plans.append(.failure(error))
                 continue
             }
-            try await plan.warnOfReaddressing(ifHoldingMessages: id, at: endpoint)
+            try await plan.findHarms(in: vhost.topology, at: endpoint)
             try await plan.warnOfClients(at: endpoint)
             plans.append(.success(plan))
         }
@@ -119,18 +117,25 @@ package struct ConversionPlan: Sendable {
         }
     }
 
-    /// Warns that messages from exchanges that also feed other queues will come back through the default exchange.
-    /// There is no warning if the queue is empty.
-    private mutating func warnOfReaddressing(ifHoldingMessages id: QueueID, at endpoint: any Inspecting)
-        async throws(EndpointError)
+    /// Finds what the messages would lose: the route of their retries, or the fields of another protocol.
+    private mutating func findHarms(in topology: VhostTopology, at endpoint: any Inspecting) async throws(EndpointError)
     {
-        guard !sharedExchanges.isEmpty, try await endpoint.listedQueue(id, withStatistics: false).messages != 0 else {
+        let id = names.queue
+        guard stage == .notBegun, try await endpoint.listedQueue(id, withStatistics: false).messages != 0 else {
             return
         }
-        readdressesMessages = true
-        warnings.insert(
-            MoveNotice.withoutRetryRoute("Messages from \(Figures.some(sharedExchanges))")
-                + " A routing key that is the name of another queue is replaced by this queue's name.", at: 0)
+        if !sharedExchanges.isEmpty {
+            let headline = "Retries through the exchange of a message would be lost."
+            var harm = Harm(
+                .lostRoutes, to: [id.name],
+                "\(headline) Messages from \(Figures.some(sharedExchanges)) will come back through the default exchange, "
+                    + "because the original one may reach other queues too. Letting the consumers empty the queue avoids that.",
+                headline: headline)
+            harm.flag = "--allow-readdressing"
+            harms.append(harm)
+        }
+        let protocols = try await OtherProtocol.use(ofQueue: id, at: endpoint, known: topology).evident
+        harms += OtherProtocol.allCases.filter(protocols.contains).map { $0.harm(to: id.name, else: .refusal) }
     }
 
     /// If the conversion has not begun and clients still use the queue, inserts a warning about them before all others.
@@ -212,10 +217,14 @@ package struct ConversionPlan: Sendable {
             throw .conversion(obstacle)
         }
         record = Record(durable: queue.durable != false, arguments: queue.arguments)
-        // A dead letter keeps its count of failed deliveries, so RabbitMQ 4's default delivery limit would drop it the
-        // first time it is requeued. The limit is therefore lifted for a dead-letter queue, by a policy if the user may
-        // set one. Otherwise it takes a queue argument, which has to be added to every client's declaration.
-        let liftsDeliveryLimit = broker.has(.defaultDeliveryLimitNowOrLater) && topology.isDeadLetterQueue(name)
+        // RabbitMQ 4's default delivery limit would drop messages that the classic queue keeps. It is lifted unless the
+        // queue dead-letters them, or the user's own policy asks for a limit. A dead letter keeps its count of failed
+        // deliveries, so a dead-letter queue never gets one. Without the right to set a policy it takes an argument,
+        // which has to be added to every client's declaration.
+        let keepsFailedMessages = topology.behaviour(of: name.exact)?.keepsDeadLetter(of: .init()) == true
+        let asksForLimit = index.matching(queue.id, .quorumQueue)?.definition["delivery-limit"] != nil
+        let needsNoLimit = topology.isDeadLetterQueue(name) || !(keepsFailedMessages || asksForLimit)
+        let liftsDeliveryLimit = broker.has(.defaultDeliveryLimitNowOrLater) && needsNoLimit
         let maySetPolicy = broker.user?.has(.policymaker) != false
         if liftsDeliveryLimit, !maySetPolicy { record.deliveryLimit = QueueRules.unreachableDeliveryLimit }
         let policySentence = try planPolicy(
@@ -328,7 +337,7 @@ package struct ConversionPlan: Sendable {
         record.policy = policy
         let reason =
             if matchesApartFromDeliveryLimit {
-                "A delivery limit would drop its dead letters"
+                "A delivery limit would drop its messages"
             } else if let lostOperatorPolicy {
                 "The operator policy \(lostOperatorPolicy.name) does not apply to quorum queues"
             } else if let classicPolicy, classicPolicy != quorumPolicy {
@@ -439,7 +448,7 @@ package struct ConversionPlan: Sendable {
     ) {
         if broker.has(.quorumPriorities) {
             warnings.append(
-                "A quorum queue always has priorities, of its own kind: messages with different priorities change their order."
+                "Messages with different priorities change their order. A quorum queue always has priorities, of its own kind."
             )
         } else if oldRules["max-priority"] != nil {
             warnings.append("A quorum queue has no priorities on \(broker.productTitle).")
@@ -509,13 +518,6 @@ package struct ConversionPlan: Sendable {
             "Each message comes back through its own exchange, "
                 + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters."
         )
-        // Always warn about other protocols, because they cannot be ruled out: the publishers have been stopped, and
-        // most messages do not show their protocol.
-        if broker.has(.convertsOtherProtocols) {
-            sentences.append(
-                "The messages are moved over AMQP 0-9-1. Any that were published over AMQP 1.0 or MQTT may lose fields, such as "
-                    + "their subject or expiry time.")
-        }
         sentences.append(
             "TTLs start again. Messages that the queue's TTL or expiry could drop are also saved to a safety copy, unless "
                 + "copies are turned off.")

@@ -1,6 +1,6 @@
 import Foundation
 import WarrenBasics
-import WarrenChanges
+package import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel
@@ -72,7 +72,7 @@ extension Action {
         group: .change, isDangerous: true, operation: .move, needsSelection: true,
         needs: [.heldMessages, .wholeMessages, .noRunningMove],
         footerRank: 2,
-        run: { state in state.feed.map { [.confirm(.drop($0.choice))] } ?? [] })
+        run: { state in state.feed.map { [.confirm(.drop($0.choice, copy: state.copy(of: $0.choice.from)))] } ?? [] })
 
     static let saveMessages = Action(
         name: "save-messages", defaultKeys: ["E"], label: "save", description: "write the chosen messages to a file",
@@ -171,9 +171,15 @@ extension MessageFeed {
 
 extension PanelContext {
     /// Opens the form that asks how many messages to read. A queue that is not loaded is assumed to have consumers.
-    func askToBrowse(_ id: QueueID) -> [PanelEffect] {
+    /// `hasMetLimit` says that an earlier reading has stopped at a delivery limit, so that the user is asked about that.
+    func askToBrowse(_ id: QueueID, hasMetLimit: Bool = false) -> [PanelEffect] {
         let queue = knownQueue?.id == id ? knownQueue : monitor.queues.value?.items.first { $0.id == id }
-        return [.form(.browse(id, hasConsumers: queue?.consumers != 0, copies: newCopiesDirectory, newTicket, at: now))]
+        return [
+            .form(
+                .browse(
+                    id, hasConsumers: queue?.consumers != 0, hasMetLimit: hasMetLimit, copies: newCopiesDirectory,
+                    newTicket, at: now))
+        ]
     }
 
     /// A new name for a file with messages of a queue: "orders.dlq-20261228T091500Z.jsonl".
@@ -220,7 +226,8 @@ extension Form {
     /// The form that asks how many messages of a queue to read and hold. `copies` is the directory for safety copies;
     /// nil if none may be made.
     package static func browse(
-        _ queue: QueueID, hasConsumers: Bool, copies: String?, _ ticket: Ticket, at now: Duration
+        _ queue: QueueID, hasConsumers: Bool, hasMetLimit: Bool = false, copies: String?, _ ticket: Ticket,
+        at now: Duration
     )
         -> Form
     {
@@ -235,8 +242,9 @@ extension Form {
             guard let count = Int(fields[.maxCount].text), (1...maxCount).contains(count) else {
                 throw Problem(.maxCount, "enter a count from 1 to \(maxCount.grouped)")
             }
-            return .browse(.look(at: queue, count: count, safetyCopies: safetyCopies(copies, fields)), ticket)
-                .withPreview
+            var order = MoveOrder.look(at: queue, count: count, safetyCopies: safetyCopies(copies, fields))
+            order.expectsMessagesAtLimit = hasMetLimit
+            return .browse(order, ticket).withPreview
         }.overAMQP.about(ChangeOrder.holdingSummary)
     }
 }
@@ -251,7 +259,7 @@ extension ConsoleOrder {
     ///   - sendBack: The order to send the messages back to their origin once they are read; nil to browse them.
     package static func browse(_ lookOrder: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> ConsoleOrder
     {
-        let reading = ReadOrder.queue(lookOrder.from, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies)
+        let reading = ReadOrder(lookOrder)
         let work: ChangeOrder.Work = { context throws(EndpointError) in
             // Before reading anything, check that the user has the permissions to send the messages back.
             if let sendBack, let mover = context.mover as? any PermissionChecking,
@@ -261,8 +269,11 @@ extension ConsoleOrder {
                 throw .notBegun("the move", reason: obstacle)
             }
             // Messages that are to be sent back must be held, which the management API cannot do.
+            if let permitted = sendBack.map(context.permitted) {
+                try context.console.post([MessagesPanel.change { $0.feed?.sendBack = SendBack(order: permitted) }])
+            }
             return try await context.console.worker(MessageFeedWorker.self)
-                .browse(lookOrder, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
+                .browse(context.permitted(lookOrder), ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
         }
         return ConsoleOrder(
             .browse(
@@ -284,15 +295,15 @@ extension ConsoleOrder {
         -> [PanelEffect]
     {
         let effects = MessagesPanel.markFailedIfNeeded(after: result)
-        // The broker may have dropped some of the requeued messages.
-        let risk = try? result.get().atRisk.first
+        var clauses = (try? result.get().atRisk.map(\.clause)) ?? []
+        if case .success(.returned(_, _, let outcome)) = result { clauses += outcome.clauses }
         if let moveResult = state.feed?.sendBack?.result {
-            guard let risk else { return effects + [.status(moveResult)] }
-            let warning = StatusMessage(outcome: .warning, text: "\(moveResult.text); \(risk.clause)")
+            if clauses.isEmpty { return effects + [.status(moveResult)] }
+            let warning = StatusMessage(outcome: .warning, text: ([moveResult.text] + clauses).joined(separator: "; "))
             return effects + [.status(warning)]
         }
         // The Messages panel itself shows how the reading ended, so its status line is cleared if there was no risk.
-        let clearsStatus = risk == nil && state.panel == .messages
+        let clearsStatus = clauses.isEmpty && state.panel == .messages
         return clearsStatus ? effects + [.status(nil)] : effects
     }
 
@@ -302,11 +313,18 @@ extension ConsoleOrder {
         package let order: MoveOrder
     }
 
-    /// Deletes messages that the browser holds.
-    package static func drop(_ choice: MessageChoice) -> ConsoleOrder {
+    /// Deletes messages that the browser holds. Unless `copy` is nil, the confirmation offers to save them to that file first.
+    package static func drop(_ choice: MessageChoice, copy: QueueCopy? = nil) -> ConsoleOrder {
         let order = choice.order(to: .nowhere, keeps: false)
         var drop = move(order, heldBy: choice.holder)
         drop.order = .drop(order, description: choice.words, perform: drop.order.perform)
-        return drop
+        guard let copy else { return drop }
+
+        var saving = copy.order
+        saving.source = order.source
+        saving.count = order.count
+        var withCopy = move(saving, heldBy: choice.holder)
+        withCopy.order = .drop(saving, description: choice.words, keeping: copy, perform: withCopy.order.perform)
+        return drop.offeringCopies(by: withCopy)
     }
 }

@@ -114,7 +114,7 @@ extension MessageFeed {
         switch order {
         case .tail(let order): "tail of \(order.exchange.name)" + (order.key.isEmpty ? "" : ", key \(order.key)")
         case .stream(let id, _): "stream \(id.name)" + (offsets.map { ", offsets \($0.first) to \($0.latest)" } ?? "")
-        case .queue(let id, _, _): "queue \(id.name)"
+        case .queue(let id, _, _, _): "queue \(id.name)"
         case .file(let path, _, _): "file " + path.split(separator: "/").suffix(1).joined()
         }
     }
@@ -211,10 +211,17 @@ extension MessageFeed {
     /// Explains that consumers cannot get the held messages or, if nothing was read, why not. If the queue has more
     /// messages than were read, it also says how to search them all.
     private func heldQueueWords(key: (Action) -> String) -> RowDescription {
+        if let reason = hold?.stopReason, hold?.isReading == false {
+            return RowDescription(
+                text:
+                    "The rest was not read: \(reason). \(key(.stopMove)), and then \(key(.readAgain)), offers to read on.",
+                role: .warning)
+        }
         if log.receivedCount == 0, let hold, !hold.isReading {
+            let delayed = hold.delayed > 0 ? " It delays \(hold.delayed.grouped), which cannot be read yet." : ""
             let text =
                 hold.waiting == 0
-                ? "The queue has no ready messages."
+                ? "The queue has no ready messages." + delayed
                 : "The queue delivered nothing: another consumer may have sole access."
             return RowDescription(text: text, role: .warning)
         }

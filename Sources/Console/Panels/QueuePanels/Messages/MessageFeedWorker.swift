@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import WarrenBasics
 import WarrenChanges
 package import WarrenManagementModel
 package import WarrenMessagesModel
@@ -168,24 +169,21 @@ final class MessageFeedWorker: Worker {
         _ lookOrder: MoveOrder, _ ticket: Ticket, mayUseManagement: Bool, at endpoint: PollingClient.Endpoint
     ) async throws(EndpointError) -> OrderResult {
         do throws(EndpointError) {
-            try await begin(
-                .queue(lookOrder.from, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies), ticket,
-                at: endpoint)
+            try await begin(ReadOrder(lookOrder), ticket, at: endpoint)
         } catch .notBegun(let what, let reason) where mayUseManagement {
             // Fall back to the management API. It requeues the messages at once, and its JSON is too inexact for a
-            // safety copy, so refuse if a safety copy is wanted and requeueing could lose messages.
+            // safety copy, so refuse if that could remove a message.
             let sourceQueue = try await MovePlan.read(lookOrder, at: endpoint).source
-            let unreadMessage = QueueBehaviour.Message()
-            let isRequeueSafe = sourceQueue?.losses(returning: unreadMessage, heldSince: nil) == []
-            guard lookOrder.safetyCopies == nil || isRequeueSafe else {
-                throw .notBegun(
-                    what, reason: "\(reason); switch the safety copy off to browse via the management API")
+            let isRequeueSafe = sourceQueue?.hazards(heldSince: nil) == []
+            guard isRequeueSafe || lookOrder.accepted.contains(.lostMessages) else {
+                throw .notBegun(what, reason: "\(reason); browsing via the management API could drop messages")
             }
             return try await fetchViaManagement(lookOrder, ticket, because: reason, at: endpoint)
         }
         let running = running(ticket)
         await running?.task.value
-        return .returned(running?.source.hold?.held ?? 0, atRisk: running?.source.hold?.atRisk)
+        let hold = running?.source.hold ?? HoldStatus()
+        return .returned(hold.held, atRisk: hold.atRisk, hold.returning)
     }
 
     /// Fetches messages for viewing only. The broker requeues them at once. `reason` says why AMQP could not be used.

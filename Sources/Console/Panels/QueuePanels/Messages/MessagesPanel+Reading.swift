@@ -46,7 +46,7 @@ extension PanelContext {
         guard let oldFeed = feed else { return [] }
         switch oldFeed.order {
         case .tail(let order): return tail(order)
-        case .queue(let id, _, _): return askToBrowse(id)
+        case .queue(let id, _, _, _): return askToBrowse(id, hasMetLimit: oldFeed.hold?.stopReason != nil)
         case .file(let path, let id, _): return search(path, from: id, only: oldFeed.log.filter)
         case .stream(let id, let start):
             // The `min` prevents an overflow.

@@ -105,7 +105,7 @@ extension Action {
             switch state.feed?.order {
             case .tail(let order): [.form(.tail(order, at: state.now))]
             case .stream(let id, _): [.form(.read(id, utcOffset: state.clock.offset, at: state.now))]
-            case .queue(let id, _, _): state.askToBrowse(id)
+            case .queue(let id, _, _, _): state.askToBrowse(id)
             case .file: [.form(.openFile(at: state.now))]
             case nil: []
             }

@@ -67,8 +67,7 @@ extension Form {
         let modes: [MoveMode] = isHeld ? MoveMode.allCases : [.copy]
         var formFields = targetFields(in: choice.from.vhost, to: suggestedTarget, sendsBack: sendsBack)
         formFields.append(.choice(.mode, modes))
-        // Held messages must not wait for a rate, because the broker's consumer timeout would requeue them.
-        formFields += isHeld ? safetyField(copies) : [rateField]
+        formFields += (isHeld ? safetyField(copies) : []) + [rateField]
         return Form(title, verb: "Start", fields: formFields, at: now) { fields throws(Problem) in
             // A message that is held from a queue may not be sent to that same queue, unless its body was edited.
             let forbiddenTarget = body == nil && isHeld ? choice.from : nil

@@ -39,7 +39,11 @@ extension MessageFeed {
         } else {
             let missingFields = MissingFields(of: order.selection, in: log.all.lazy.map(\.message))
             let noMatch = missingFields.clause ?? "no message matches the filter"
-            let reason = order.selection.isEmpty ? "the queue has no ready messages" : noMatch
+            var reason = order.selection.isEmpty ? "the queue has no ready messages" : noMatch
+            if let delayed = hold?.delayed, delayed > 0 {
+                reason += "; it delays \(delayed.grouped), which cannot be read yet"
+            }
+            if let stopReason = hold?.stopReason { reason += "; the rest was not read: \(stopReason)" }
             self.sendBack?.result = StatusMessage(outcome: .warning, text: "send back \(order.from.name): \(reason)")
         }
         return state.stopReading()

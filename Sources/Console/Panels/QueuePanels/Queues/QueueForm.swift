@@ -26,6 +26,7 @@ extension Form {
                 .text(.maxLength).hint("a full queue refuses new messages; empty for no limit"),
                 .text(.messageTTL).hint("when messages expire, such as 30s, 5m or 1d; empty for no limit"),
                 .flag(.durable, true), .flag(.autoDelete, false), .arguments(.arguments, known: .queueArguments),
+                .flag(.byPolicy, false).hint("sets the limits and the dead-letter queue without arguments"),
             ], at: now
         ) { fields throws(Problem) in
             let order = try queue(fields).order
@@ -46,6 +47,7 @@ extension Form {
         options.maxLength = try number(.maxLength, { Int($0) }, expected: "a whole number of messages")
         options.messageTTL = try number(
             .messageTTL, NewQueue.Options.seconds, expected: "a time such as 30s, 5m, 2h or 1d")
+        options.usesPolicy = fields[.byPolicy].isOn
         options.isDurable = fields[.durable].isOn
         options.isAutoDelete = fields[.autoDelete].isOn
         options.arguments = try arguments(fields[.arguments].text, field: .arguments, known: .queueArguments)
