@@ -269,7 +269,8 @@ let tests: [Target] = [
     test(
         "Client/MessagesTests",
         [
-            "AMQP", "AMQPClient", "AMQPServer", "Auth", "Engine", "ManagementModel", "Messages", "MessagesModel",
+            "AMQP", "AMQPClient", "AMQPServer", "Auth", "Basics", "Engine", "ManagementModel", "Messages",
+            "MessagesModel",
             "TestSupport", "Topology", "NIOCore", "NIOPosix",
         ]),
     test("Client/ProxyTests", ["Proxy"]),

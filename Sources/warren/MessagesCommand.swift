@@ -9,7 +9,6 @@ import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
 import WarrenRemote
-import WarrenTopology
 
 /// `warren messages`: saves, restores and moves the messages of a queue, for scripts.
 struct MessagesCommand: Subcommand {
@@ -284,7 +283,6 @@ struct MessagesCommand: Subcommand {
                 order.count = count ?? order.count
                 order.rate = rate
                 if let problem = order.rateProblem { throw Failure("--rate: \(problem)", .usage) }
-
                 order.safetyCopies = consent.safetyCopies(of: broker)
                 let changes = try ShellChanges(
                     at: endpoint, of: broker, unlock: consent.unlock, accepting: consent.acceptedRisks,
@@ -369,7 +367,6 @@ struct MessagesCommand: Subcommand {
             let order = plan.order
             let onlyReadsMessages = order.isLook
             let summary = onlyReadsMessages ? "The messages must be read to find their origins." : order.summary
-
             return ["\(heading).", summary] + MoveNotice(plan).lines
         }
 
@@ -423,7 +420,7 @@ struct MessagesCommand: Subcommand {
                 order.count = min(order.count, try await changes.mover.countReady(in: order.from, at: endpoint))
                 guard order.count > 0 else {
                     var tally = MoveTally()
-                    tally.delayed = readingPlan.source?.delayedCount ?? 0
+                    tally.delayed = readingPlan.delayedCount
                     return tally
                 }
                 let plan = try await MovePlan.read(order, at: endpoint)

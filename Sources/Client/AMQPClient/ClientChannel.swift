@@ -176,7 +176,7 @@ package final class ClientChannel: @unchecked Sendable {
         wire.flushSoon()
     }
 
-    /// Requeues every unacknowledged delivery of the channel (AMQP 0-9-1 §1.8.3.13: tag 0 means all).
+    /// Requeues the unacknowledged deliveries up to a tag (AMQP 0-9-1 §1.8.3.13: tag 0 means all).
     package func requeueAll(upTo tag: UInt64 = 0) {
         eventLoop.assertInEventLoop()
         wire.send(BasicNack(deliveryTag: tag, multiple: true, requeue: true), on: number)

@@ -46,7 +46,7 @@ struct MoveLedger {
     /// The publisher confirm sequence number of the first message in `published`.
     private var firstSequence: UInt64 = 1
     /// The lowest tag of the deliveries that stay unacknowledged, to be requeued at the end of the move.
-    private var lowestHeldTag: UInt64?
+    private(set) var lowestHeldTag: UInt64?
     private let isCopying: Bool
     /// How many more messages may be acknowledged while the queue still delivers; nil for no limit. Each
     /// acknowledgement lets the broker deliver another message, so without a limit it could deliver more than the user

@@ -59,7 +59,7 @@ final class QueueHold: MessageSource, MessageMoving {
         setCallbacks()
         contents.withLock {
             $0.status.isHarmedByReturn = plan.isHarmedByReturn
-            $0.status.delayed = plan.source?.delayedCount ?? 0
+            $0.status.delayed = plan.delayedCount
         }
         let reading = startReading(readyCount: queue.start.ready)
         let timer = startHoldTimer()
@@ -138,7 +138,6 @@ final class QueueHold: MessageSource, MessageMoving {
             } else {
                 contents.unshownCount += 1
             }
-
             contents.bytes += message.size
         }
         reader.recordDelivery(bytes: message.size)

@@ -214,7 +214,7 @@ extension SourceQueue {
         let hasReachedHoldLimit = tally.held(by: order) >= HoldStatus.maxMessages
         if hasReachedHoldLimit { tally.beyondLimit = max(0, start.ready - tally.seen) }
         let wantedMore = tally.moved < plan.order.count && order.target != .nowhere
-        if wantedMore { tally.delayed = plan.source?.delayedCount ?? 0 }
+        if wantedMore { tally.delayed = plan.delayedCount }
     }
 }
 

@@ -10,7 +10,7 @@ internal import WarrenTopology
 ///
 /// At the first message that the delivery limit could remove, the limit is lifted (``LimitLift``). If that is impossible,
 /// no more is read unless the user has accepted the risk, and the messages are published to the end of the queue instead
-/// of being requeued. Whatever else could drop a message puts it into the ``SafetyCopy``.
+/// of being requeued. A message that could be dropped in another way goes into the ``SafetyCopy``.
 final class SourceQueue: Sendable {
     private enum Limit {
         /// No message has reached it.

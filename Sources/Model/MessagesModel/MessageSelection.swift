@@ -88,8 +88,8 @@ package struct MessageSelection: Hashable, Sendable {
     /// Parses one condition: `!CONDITION`, `age>2h`, `age<2h`, `NAME>NUMBER`, `NAME=VALUE`, or else text to search for.
     /// A word that begins with a double quote is always text, even if it contains `=`.
     ///
-    /// A mistyped condition matches no message, and so its negation would select them all. Whatever looks like one is
-    /// therefore refused.
+    /// A mistyped condition matches no message, and so its negation would select them all. A term that looks like one
+    /// is therefore refused.
     private static func condition(_ word: Substring, isNegated: Bool = false) throws(Problem) -> Condition {
         if word == "!" { throw Problem(text: "write the condition directly after the !") }
         if word.first == "!", !word.hasPrefix("!!") { return .not(try condition(word.dropFirst(), isNegated: true)) }

@@ -166,7 +166,6 @@ package struct MoveNotice: Hashable, Sendable {
                 queues.count > 1 && !isOfBroker
                 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
             warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
-
             // After a copy or a restore the original still exists, so only a move needs a safety copy.
             let isCopy = order.keeps
             if !isCopy, !order.isRestore { needsSafetyCopy = true }
@@ -247,12 +246,18 @@ package struct MoveNotice: Hashable, Sendable {
         var newKeyCount = 0
         /// The messages that, if dead-lettered after the move, would reach other or more queues than before.
         var redirectedCount = 0
+        /// The messages that, if dead-lettered after the move, would reach no queue.
+        var droppedCount = 0
         mutating func add(_ placement: Placement, queue name: String) {
             byQueue[name.exact, default: 0] += 1
             if placement.change == .exchange { newExchangeCount += 1 }
             if placement.change == .ownExchange { ownExchangeCount += 1 }
             if placement.change == .key { newKeyCount += 1 }
-            if placement.deadLetters != .none { redirectedCount += 1 }
+            if placement.deadLetters == .dropped {
+                droppedCount += 1
+            } else if placement.deadLetters != .none {
+                redirectedCount += 1
+            }
         }
 
         var warnings: [String] {
@@ -260,6 +265,11 @@ package struct MoveNotice: Hashable, Sendable {
             let finalReasons: [StayReason] = [.unselected, .unroutable, .noOrigin, .notPermitted]
             var warnings = finalReasons.compactMap { reason in
                 byStayReason[reason].map { reason.clause(count: $0) + "." }
+            }
+            if droppedCount > 0 {
+                warnings.append(
+                    "A rejection would drop \(droppedCount.counting("message")). The name of the queue becomes the routing key, for "
+                        + "which its dead-letter exchange has no route.")
             }
             if redirectedCount > 0 {
                 warnings.append(

@@ -195,6 +195,9 @@ package struct MovePlan: Sendable {
     /// limit although nothing leads to their queue any more.
     package var mustSampleMessages: Bool { guardsDeliveryLimit && !limitsUnsavedMessages }
 
+    /// The messages that the source delays, so that they cannot be read.
+    package var delayedCount: Int { source?.delayedCount ?? 0 }
+
     /// Whether the source has a delivery limit, from which its messages must be protected.
     package var guardsDeliveryLimit: Bool { source?.deliveryLimit != nil && !order.deletesAll }
 

@@ -154,9 +154,7 @@ package struct MoveRouter: Sendable {
     /// drop stays in its queue.
     package mutating func decide(_ message: ReadMessage) -> Decision {
         let decision = route(message)
-        guard case .goes(let placement) = decision else { return decision }
-
-        guard plan.avoidsRisks else { return decision }
+        guard plan.avoidsRisks, case .goes(let placement) = decision else { return decision }
         // If requeueing could drop the message, move it anyway: the risk at the target is the smaller one.
         guard plan.losses(returning: message, isHeld: false).isEmpty else { return decision }
         return plan.losses(adding: message, at: placement).isEmpty ? decision : .stays(.unannouncedRisk)
@@ -365,7 +363,10 @@ package struct MoveRouter: Sendable {
         guard var way = permittedWays.min(by: { $0.deadLetters < $1.deadLetters }) else {
             return .stays(.notPermitted)
         }
-        guard way.deadLetters != .dropped || acceptsLostRoutes else {
+        // A framework that has moved a message to an error queue has not recorded its key, so no known route is lost. The
+        // user is told of the new one when reviewing the messages.
+        let hasNoRouteToLose = address.keys.isEmpty && !plan.order.listed.isEmpty && plan.order.isReviewed
+        guard way.deadLetters != .dropped || acceptsLostRoutes || hasNoRouteToLose else {
             return .stays(.deadLetterRoute)
         }
         if address.needsRetryRoute, losesRetryRoute(address, by: way, to: name, topology) {

@@ -743,11 +743,15 @@ import WarrenTestSupport
         }
     }
 
-    @Test("a move mentions once that the release is not tested")
-    func untestedRelease() async throws {
-        try await withEndpoint(Self.endsOn44) { endpoint, _ in
+    @Test("a move mentions once that a release is not tested", arguments: [("4.4.2", 0), ("4.5.0", 1)])
+    func untestedRelease(version: String, mentions: Int) async throws {
+        let script: @Sendable (ScriptedServer.Request) -> ScriptedServer.Reply = { request in
+            request.line.hasSuffix("overview")
+                ? .json(Self.rabbit.replacing("3.10.8", with: version)) : Self.endsOn44(request)
+        }
+        try await withEndpoint(script) { endpoint, _ in
             let notice = MoveNotice(try await MovePlan.read(Self.wholeQueue, at: endpoint))
-            #expect((notice.warnings + notice.details).count { $0.contains("not been tested") } == 1)
+            #expect((notice.warnings + notice.details).count { $0.contains("not been tested") } == mentions)
         }
     }
 

@@ -3,6 +3,7 @@ import WarrenAMQP
 import WarrenAMQPClient
 import WarrenAMQPServer
 import WarrenAuth
+import WarrenBasics
 import WarrenEngine
 import WarrenManagementModel
 import WarrenMessagesModel
@@ -68,10 +69,13 @@ struct ConnectedBroker {
     }
 
     /// Holds the first messages of a queue, as the browser does.
-    func hold(_ queue: QueueID, count: Int = 100, copies: String? = nil) async throws -> (
-        hold: QueueHold, messages: [ReadMessage]
-    ) {
-        let source = try await mover.begin(.queue(queue, count: count, safetyCopies: copies), at: endpoint)
+    func hold(_ queue: QueueID, count: Int = 100, copies: String? = nil, accepting risks: Set<AcceptedRisk.Kind> = [])
+        async throws -> (
+            hold: QueueHold, messages: [ReadMessage]
+        )
+    {
+        let source = try await mover.begin(
+            .queue(queue, count: count, safetyCopies: copies, accepted: risks), at: endpoint)
         let hold = try #require(source as? QueueHold)
         var messages: [ReadMessage] = []
         try await eventually("the end of the reading") {
@@ -111,6 +115,12 @@ struct ConnectedBroker {
     }
 
     var mover: MessageMover { MessageMover(origin: .thisProcess) { [uri] () throws(EndpointError) in [uri] } }
+
+    /// The source of a move that a test puts together itself.
+    func sourceQueue(of plan: MovePlan, on connection: ClientConnection) async throws -> SourceQueue {
+        try await SourceQueue(
+            plan, on: connection, lift: LimitLift(for: plan, at: endpoint), mover: mover, at: endpoint)
+    }
 
     func move(_ order: MoveOrder) async throws -> MoveTally { try await mover.move(order, at: endpoint) { _ in } }
 }

@@ -51,7 +51,7 @@ struct ConversionPlanTests {
         let mirroring = policy(
             "ha", ".*", priority: 3, ["ha-mode": "all", "max-length": 9, "overflow": "reject-publish-dlx"])
         let new = try #require(try plan(policies: [mirroring]).record.policy)
-        #expect(new.definition == ["max-length": 9, "overflow": "reject-publish"])
+        #expect(new.definition == ["max-length": 9, "overflow": "reject-publish", "delivery-limit": 1_000_000_000])
         #expect(new.priority == 4 && new.pattern == "^jobs$" && new.appliesTo == "quorum_queues")
     }
 
@@ -79,15 +79,27 @@ struct ConversionPlanTests {
     func operatorPolicy() throws {
         var limits = policy("limits", ".*", ["ha-mode": "all", "max-length": 9])
         limits.isOperator = true
-        #expect(try plan(policies: [limits]).record.policy?.definition == ["max-length": 9])
+        #expect(
+            try plan(policies: [limits]).record.policy?.definition == [
+                "max-length": 9, "delivery-limit": 1_000_000_000,
+            ])
     }
 
-    @Test("it needs no policy if the settings stay the same, but keeps a lower policy from adding a TTL")
+    @Test("it gets no delivery limit that would drop messages, unless a policy asks for one")
+    func deliveryLimit() throws {
+        #expect(try plan().record.policy?.definition == ["delivery-limit": 1_000_000_000])
+        #expect(
+            try plan(policies: [policy("few", "^jobs", ["delivery-limit": 5])]).lines.contains {
+                $0.hasPrefix("A message is dropped when its delivery has failed more than 5")
+            })
+    }
+
+    @Test("its policy keeps a lower policy from adding a TTL")
     func ownPolicy() throws {
         let mirroring = policy("ha", ".*", priority: 1, ["ha-mode": "all"])
         let expiring = policy("ttl", "^jobs", ["message-ttl": 5])
-        #expect(try plan(policies: [mirroring]).record.policy == nil && plan(policies: [expiring]).record.policy == nil)
-        #expect(try plan(policies: [mirroring, expiring]).record.policy?.definition == ["overflow": "drop-head"])
+        #expect(
+            try plan(policies: [mirroring, expiring]).record.policy?.definition == ["delivery-limit": 1_000_000_000])
     }
 
     // Seen with RabbitMQ 3.13.7 and 4.3.6: a quorum queue with x-max-priority or x-queue-mode is refused (406).
@@ -99,10 +111,5 @@ struct ConversionPlanTests {
         #expect(text.contains("as durable, with x-queue-type=quorum and without x-max-priority, x-queue-mode."))
         #expect(
             text.contains("has no priorities") && text.contains("message-ttl=9") && text.contains("TTLs start again"))
-    }
-
-    @Test("it says that messages of other protocols may lose fields, although their clients have been stopped")
-    func otherProtocols() throws {
-        #expect(try plan().lines.contains { $0.contains("published over AMQP 1.0 or MQTT may lose fields") })
     }
 }

@@ -1,6 +1,7 @@
 import Testing
 import WarrenAMQP
 import WarrenAMQPClient
+import WarrenBasics
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenTopology
@@ -160,7 +161,10 @@ struct HarmlessMoveTests {
             try await broker.publish(3, to: "old")
             let brief = try await broker.move(MoveOrder(from: Self.old, to: .queue("brief"), count: 3))
             #expect(brief.problem == "brief would drop them: its message TTL is 0")
-            let own = try await broker.move(MoveOrder(from: Self.old, to: .exchange("amq.fanout"), count: 3))
+            var order = MoveOrder(from: Self.old, to: .exchange("amq.fanout"), count: 3)
+            #expect(try await broker.move(order).staying == [.unannouncedRisk: 3])
+            order.accepted = [.lostMessages]
+            let own = try await broker.move(order)
             #expect(own.problem?.hasPrefix("own has a limit, and its length is not known") == true)
             #expect(try await broker.ready("old") == 3)
         }

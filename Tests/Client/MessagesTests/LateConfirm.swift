@@ -2,24 +2,26 @@ import WarrenAMQPClient
 import WarrenManagementModel
 import WarrenMessagesModel
 
-/// Makes the last confirm of a move late: it comes after the other messages are reported as moved. Used only on the
-/// event loop of the channel.
-final class LateConfirm: @unchecked Sendable {
+@testable import WarrenMessages
+
+/// A target whose last confirm is late: it comes after the other messages are reported as moved. Used only on the event
+/// loop of the channel.
+final class LateConfirm: MoveTarget, @unchecked Sendable {
+    private let target: BrokerTarget
     private let channel: ClientChannel
     private let last: UInt64
     private var confirm: ((UInt64, Bool, Bool) -> Void)?
 
     /// `count`: how many messages the move publishes on this channel.
-    init(of count: UInt64, on channel: ClientChannel) {
+    init(of count: UInt64, on channel: ClientChannel, of connection: ClientConnection) {
+        target = BrokerTarget(channel, of: connection)
         last = count
         self.channel = channel
     }
 
-    /// Takes the reports of the move. The first comes before anything is published.
-    func report(_ tally: MoveTally) {
-        if let confirm {
-            if tally.moved == Int(last) - 1 { confirm(last, false, true) }
-        } else {
+    func begin(for run: MoveRun) async throws(ClientError) {
+        try await target.begin(for: run)
+        await run.onLoop { [self] in
             confirm = channel.onConfirm
             channel.onConfirm = { [self] number, multiple, isConfirm in
                 if number < last {
@@ -30,4 +32,14 @@ final class LateConfirm: @unchecked Sendable {
             }
         }
     }
+
+    func put(_ placement: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
+    {
+        target.put(placement, properties: properties, body: body, for: run)
+    }
+
+    func finish() async { await target.finish() }
+
+    /// Takes the reports of the move.
+    func report(_ tally: MoveTally) { if tally.moved == Int(last) - 1 { confirm?(last, false, true) } }
 }

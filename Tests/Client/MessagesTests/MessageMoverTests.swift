@@ -74,25 +74,25 @@ struct MessageMoverTests {
             try await broker.declare("new")
             try await broker.publish(5, to: "old")
             let connection = try await ClientConnection.open(broker.uri)
-            let target = try await connection.openChannel()
-            let late = LateConfirm(of: 5, on: target)
+            let target = try await ClientConnection.open(broker.uri, on: connection.eventLoop)
+            let late = LateConfirm(of: 5, on: try await target.openChannel(), of: target)
             let order = MoveOrder(from: Self.old, to: .queue("new"), count: 5)
             let plan = try await MovePlan.read(order, at: broker.endpoint)
-            let safety = try SafetyCopy(plan)
-            let source = QueueSource(
-                order, on: try await connection.openChannel(), isAutoDelete: false, safety: safety, start: (5, 0))
+            let queue = try await broker.sourceQueue(of: plan, on: connection)
             let publishing = MoveRun.Publishing(
                 user: nil, isImpersonator: false, room: TargetRoom(source: "old", fillsIdleQueues: false),
                 meter: QueueMeter(channel: broker.channel, endpoint: broker.endpoint),
                 probe: PermissionProbe(on: connection))
             let run = MoveRun(
-                order, plan, from: source, to: BrokerTarget(target), publishing: publishing,
-                safety: safety, on: connection.eventLoop, clock: ProgressClock()
+                order, plan, from: QueueSource(order, from: queue), reading: queue,
+                to: late, publishing: publishing, safety: queue.safety,
+                on: connection.eventLoop, clock: ProgressClock()
             ) {
                 late.report($0)
             }
             let tally = await run.run()
             await connection.close()
+            await target.close()
             #expect(tally.moved == 5 && tally.unsure == 0 && tally.problem == nil)
             #expect(try await broker.ready("old") == 0)
         }

@@ -127,3 +127,7 @@ struct MoveLedgerTests {
         #expect(book.tally.moved == 1 && book.tally.unsure == 1)
     }
 }
+
+extension MoveLedger {
+    fileprivate var holdsAny: Bool { lowestHeldTag != nil }
+}

@@ -121,18 +121,16 @@ struct MoverCancellationTests {
         let order = MoveOrder(from: old, to: destination, count: Self.largeCount)
         let plan = try await MovePlan.read(order, at: broker.endpoint)
         let connection = try await ClientConnection.open(broker.uri)
-        let safety = try SafetyCopy(plan)
-        let source = QueueSource(
-            order, on: try await connection.openChannel(), isAutoDelete: false, safety: safety,
-            start: (Self.largeCount, 0))
+        let queue = try await broker.sourceQueue(of: plan, on: connection)
         var target: any MoveTarget = NoTarget(on: connection.eventLoop)
         if case .file(let path) = destination {
             target = FileTarget(try MessageFileWriter(path: path, mayExist: false), from: old, on: connection.eventLoop)
         }
         let (stalls, stalled) = AsyncStream.makeStream(of: Void.self)
         let run = MoveRun(
-            order, plan, from: source, to: StallingTarget(target) { stalled.yield() }, publishing: nil,
-            safety: safety, on: connection.eventLoop, clock: ProgressClock(), report: { _ in })
+            order, plan, from: QueueSource(order, from: queue), reading: queue,
+            to: StallingTarget(target) { stalled.yield() }, publishing: nil,
+            safety: queue.safety, on: connection.eventLoop, clock: ProgressClock(), report: { _ in })
         let move = Task {
             defer { stalled.finish() }
             return await run.run()

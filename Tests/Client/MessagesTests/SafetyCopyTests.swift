@@ -2,6 +2,7 @@ import Foundation
 import Testing
 import WarrenAMQP
 import WarrenAMQPClient
+import WarrenBasics
 import WarrenManagementModel
 import WarrenTestSupport
 
@@ -26,54 +27,42 @@ extension TemporaryFolder {
 
 @Suite("A message that an action could drop is first saved to a copy, and only such a message")
 struct SafetyCopyTests {
-    private static let fragile: FieldTable = ["x-queue-type": .string("quorum"), "x-delivery-limit": .int32(1)]
-
-    @Test(
-        "a look saves the messages at the delivery limit, names the copy, and its restore warns of duplicates",
-        arguments: [true, false])
-    func deliveryLimit(isAllowed: Bool) async throws {
-        try await withConnectedBroker { broker in
-            let folder = try TemporaryFolder()
-            let copies = isAllowed ? folder.path + "/copies" : nil
-            try await broker.declare("old", Self.fragile)
-            try await broker.publish(3, to: "old")
-            let notice = MoveNotice(
-                try await MovePlan.read(.look(at: old, count: 3, safetyCopies: copies), at: broker.endpoint))
-            #expect(
-                notice.risksLoss != isAllowed && notice.warnings.contains { $0.contains(copies ?? "No copy is kept") })
-            let first = try await broker.hold(old, count: 1, copies: copies).hold
-            await first.close()
-            #expect(try first.hold?.atRisk == nil && folder.copiedBodies() == [])
-
-            let second = try await broker.hold(old, copies: copies).hold
-            await second.close()
-            let risk = try #require(second.hold?.atRisk)
-            #expect(risk.count == 1 && risk.wereReturned && (risk.path != nil) == isAllowed)
-            #expect(try await broker.ready("old") == 2)
-            #expect(try folder.copiedBodies() == (isAllowed ? ["m0"] : []))
-            guard let path = risk.path else { return }
-            let restore = MoveOrder(
-                from: old, source: .file(RestoreFile(path: path, notes: folder.path)), to: .queue("old"))
-            #expect(
-                MoveNotice(try await MovePlan.read(restore, at: broker.endpoint)).warnings.first?.hasSuffix(
-                    "duplicates.") == true)
-            #expect(try await broker.move(restore).moved == 1)
-        }
-    }
-
-    @Test("the copy is on the disk while messages are held, and loses those that are then moved or dropped")
-    func pruned() async throws {
+    @Test("the copy is on the disk while messages are held, and is removed once they are safe")
+    func removed() async throws {
         try await withConnectedBroker { broker in
             let folder = try TemporaryFolder()
             try await broker.declare("old", ["x-queue-type": .string("quorum"), "x-delivery-limit": .int32(0)])
             try await broker.publish(3, to: "old")
-            let (hold, messages) = try await broker.hold(old, copies: folder.path + "/copies")
+            let (hold, messages) = try await broker.hold(
+                old, copies: folder.path + "/copies", accepting: [.lostMessages])
             try await eventually("the copy") { (try? folder.copiedBodies())?.count == 3 ? true : nil }
             _ = try await hold.move(
                 MoveOrder(from: old, source: .listed([messages[1]]), to: .nowhere), at: broker.endpoint
             ) { _ in }
             await hold.close()
-            #expect(try hold.hold?.atRisk?.count == 2 && folder.copiedBodies() == ["m0", "m2"])
+            #expect(try hold.hold?.atRisk == nil && folder.copiedBodies() == [])
+            #expect(try await broker.drain("old").map(\.body) == ["m0", "m2"])
+        }
+    }
+
+    @Test(
+        "a message that is at its limit and cannot be published again stays in the copy, whose restore warns of duplicates"
+    )
+    func kept() async throws {
+        try await withConnectedBroker { broker in
+            let folder = try TemporaryFolder()
+            try await broker.declare("old", ["x-queue-type": .string("quorum"), "x-delivery-limit": .int32(0)])
+            try await broker.publish(1, to: "old")
+            let readOnly = PermissionInfo(user: "guest", vhost: "/", configure: ".*", write: "^$", read: ".*")
+            try await broker.endpoint.set([.permission(readOnly)])
+            let hold = try await broker.hold(old, copies: folder.path + "/copies").hold
+            await hold.close()
+            let path = try #require(hold.hold?.atRisk?.path)
+            #expect(try hold.hold?.atRisk?.count == 1 && folder.copiedBodies() == ["m0"])
+            let restore = MoveOrder(
+                from: old, source: .file(RestoreFile(path: path, notes: folder.path)), to: .queue("old"))
+            let warnings = MoveNotice(try await MovePlan.read(restore, at: broker.endpoint)).warnings
+            #expect(warnings.first?.hasSuffix("duplicates.") == true)
         }
     }
 
@@ -158,7 +147,7 @@ struct SafetyCopyTests {
         #expect(try rescued.next() == message && rescued.next() == nil)
     }
 
-    @Test("a restore stops at a message of another virtual host, and a second restore is warned of")
+    @Test("a restore stops at a message of another virtual host, and a finished one publishes nothing again")
     func restoring() async throws {
         try await withConnectedBroker { broker in
             let folder = try TemporaryFolder()
@@ -181,7 +170,8 @@ struct SafetyCopyTests {
             file.savedVhost = nil
             #expect(try await warnings() == [], "rerun the restore to resume at line 2")
             #expect(try await broker.move(order()).moved == 1)
-            #expect(try await warnings().first?.hasPrefix("This file was already restored to old in vhost /") == true)
+            #expect(try await warnings().first?.hasPrefix("Skips 2 lines that this queue has already got") == true)
+            #expect(try await broker.move(order()).moved == 0)
         }
     }
 }

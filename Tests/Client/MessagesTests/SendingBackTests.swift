@@ -1,6 +1,7 @@
 import Testing
 import WarrenAMQP
 import WarrenAMQPClient
+import WarrenBasics
 import WarrenManagementModel
 import WarrenTestSupport
 
@@ -54,7 +55,7 @@ struct SendingBackTests {
             try await broker.rejectAll("billing")
             let notice = try await broker.noticeOfSendingBack()
             #expect(notice.destinations == ["1 to billing"])
-            #expect(notice.warnings.map { $0.hasSuffix("will lose those retries.") } == (isShared ? [true] : []))
+            #expect(notice.warnings.isEmpty && notice.harms.isEmpty)
             #expect(notice.details.contains { $0.hasPrefix("The exchange of 1 message changes") } == isShared)
             #expect(try await broker.sendBack().moved == 1)
             let back = try await broker.rejectAll("billing")
@@ -116,7 +117,9 @@ struct SendingBackTests {
             try await broker.publish(to: "shop", key: "order.paid")
             try await broker.rejectAll("billing")
             #expect(
-                try await broker.noticeOfSendingBack().warnings.first?.hasPrefix("1 stays: its routing key") == true)
+                try await broker.noticeOfSendingBack().harms.map(\.headline) == [
+                    "1 message would be dropped if rejected."
+                ])
             #expect(try await broker.sendBack().staying == [.deadLetterRoute: 1])
             #expect(try await [broker.ready("dead"), broker.ready("order.paid")] == [1, 1])
         }
@@ -146,7 +149,7 @@ struct SendingBackTests {
             try await broker.publish(to: "dlx", key: "order.x", headers: ["NServiceBus.FailedQ": .string("billing")])
             let notice = try await broker.noticeOfSendingBack()
             #expect(notice.destinations == ["1 to billing"])
-            #expect(notice.warnings.first?.hasSuffix("a rejection would drop such a message.") == true)
+            #expect(notice.warnings.first?.hasPrefix("A rejection would drop 1 message.") == true)
             try await broker.bind("dead", to: "dlx", "billing")
             #expect(try await broker.noticeOfSendingBack().warnings == [])
         }
@@ -163,9 +166,11 @@ struct SendingBackTests {
             try await broker.publish(to: "shop", key: "order.paid")
             _ = try await broker.move(MoveOrder(from: billing, to: .file(folder.path + "/copy")))
             let file = RestoreFile(path: folder.path + "/copy", notes: folder.path)
-            let order = MoveOrder(from: billing, source: .file(file), to: .queue("billing"))
+            var order = MoveOrder(from: billing, source: .file(file), to: .queue("billing"))
             let notice = MoveNotice(try await MovePlan.read(order, at: broker.endpoint))
-            #expect(notice.warnings.first?.hasPrefix("Some messages will get the name of the queue") == true)
+            #expect(notice.harms.map(\.option) == ["--allow-readdressing"])
+            #expect(try await broker.move(order).staying == [.deadLetterRoute: 1])
+            order.accepted = [.lostRoutes]
             #expect(try await broker.move(order).moved == 1)
         }
     }
@@ -339,7 +344,7 @@ struct SendingBackTests {
         }
     }
 
-    @Test("a message that shows another protocol leaves its queue only after the lost fields were named")
+    @Test("a message that shows another protocol leaves its queue only if the lost fields are accepted")
     func otherProtocol() async throws {
         try await withConnectedBroker { broker in
             for queue in ["dead", "attic"] { try await broker.declare(queue) }
@@ -350,8 +355,8 @@ struct SendingBackTests {
             let plan = try await MovePlan.read(order.listing(messages, waiting: 0), at: broker.endpoint)
             await hold.close()
             #expect(
-                MoveNotice(plan).warnings.first?.contains("AMQP 1.0 loses subject, to, absolute-expiry-time") == true)
-            order.allowsConversion = true
+                MoveNotice(plan).harms.map(\.option) == ["--allow-conversion"])
+            order.accepted = [.lostFields]
             #expect(try await broker.move(order).moved == 1)
         }
     }

@@ -67,7 +67,7 @@ struct CommandLineTests {
     @Test("the console starts although its log cannot be written, and says so")
     func noLog() throws {
         let outcome = try Command.run(
-            [Repository.warren, "--amqp-port", "0"], environment: ["XDG_STATE_HOME": "/dev/null/state"])
+            [Repository.warren, "--amqp-port", "0", "--ephemeral"], environment: ["XDG_STATE_HOME": "/dev/null/state"])
         #expect(outcome.status == 0 && outcome.errors.contains("logging is disabled"), "\(outcome.errors)")
     }
 

@@ -93,7 +93,7 @@ struct EveryActionTests {
         #expect(try Clients.look(at: "inbox", at: uri).ready == 2)
 
         try terminal.press("m")
-        try await terminal.wait(forText: "marked as redelivered")
+        try await terminal.wait(forText: "No consumer gets these messages")
         try await terminal.confirm("Browse")
         try await terminal.wait(forText: "holds 2 ─")
         try terminal.press("Enter")

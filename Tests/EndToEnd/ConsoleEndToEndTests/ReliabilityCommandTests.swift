@@ -59,7 +59,7 @@ struct ReliabilityCommandTests {
     @Test("a drill does not run on its own cluster when the user has named another broker")
     func wrongOption() throws {
         let outcome = try Command.run([Repository.warren, "drill", "run", "--connect", "http://127.0.0.1:1"])
-        #expect(outcome.status == 2 && outcome.errors.contains("--uri and --management only"))
+        #expect(outcome.status == 2 && outcome.errors.contains("a drill takes its broker from --uri"))
     }
 
     @Test("the embedded cluster shows the time limit for an ack")

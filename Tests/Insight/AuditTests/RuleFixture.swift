@@ -81,6 +81,11 @@ struct RuleFixture: Sendable {
                 try await plot.quorum("q")
             }
         },
+        RuleFixture(rule: .readingPolicy) { plot, isWeak in
+            try await plot.quorum("q")
+            let name = isWeak ? "warren.reading.1f" : "unlimited"
+            try await plot.policy(["delivery-limit": 1_000_000_000], named: name)
+        },
         RuleFixture(rule: .queueExpiry) { plot, isWeak in
             try await plot.quorum("q", isWeak ? ["x-expires": 3_600_000] : [:])
         },

@@ -66,9 +66,9 @@ final class TestVhost: Sendable {
     }
 
     /// A policy for the queue `q`.
-    func policy(_ definition: [String: JSONValue]) async throws {
+    func policy(_ definition: [String: JSONValue], named name: String = "p") async throws {
         try await endpoint.setPolicy(
-            PolicyInfo(vhost: vhost, name: "p", pattern: "^q$", appliesTo: "queues", definition: definition))
+            PolicyInfo(vhost: vhost, name: name, pattern: "^q$", appliesTo: "queues", definition: definition))
     }
 
     func channel() async throws -> ClientChannel {

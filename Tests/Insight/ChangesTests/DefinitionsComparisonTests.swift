@@ -68,7 +68,9 @@ struct DefinitionsComparisonTests {
             return
         }
         #expect(sent.passwordHash == "UBzl")
-        #expect(try compare(file, takesPasswords: true).lines.joined().contains("without a password"))
+        #expect(try !compare(file, takesPasswords: true).lines.joined().contains("without a password"))
+        let emptyHash = #"{"users": [{"name": "u", "password_hash": "", "tags": []}]}"#
+        #expect(try compare(emptyHash, takesPasswords: true).lines.joined().contains("without a password"))
     }
 
     @Test("a file in which only some items name their vhost is refused, and not poured into one vhost")

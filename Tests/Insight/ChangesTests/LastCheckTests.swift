@@ -13,6 +13,7 @@ import WarrenTestSupport
 @Suite("The executor compares the broker with the plan that was confirmed")
 struct LastCheckTests {
     private struct Rig: BrokerClients {
+        var permit = Permit()
         let broker: any Inspecting & Administering & Configuring
         let channel: ClientChannel
         let log: ActionLog

@@ -45,7 +45,7 @@ import WarrenReports
             queues: [Self.orders] + others, statuses: [status],
             unverified: [], omission: omission, inflows: inflows)
         return NodeGate(
-            question, node: "a", accepting: risks.compactMap(AcceptedRisk.init), state,
+            question, node: "a", accepting: risks.compactMap { AcceptedRisk($0) }, state,
             census: Sample(value: census, sampledAt: state.time), clients: Sample(value: clients))
     }
 
@@ -60,7 +60,7 @@ import WarrenReports
         #expect(gate().isYes)
         tell([], down: ["b"])
         #expect(
-            gate(accepting: AcceptedRisk.Kind.allCases.map(\.rawValue)).lines == [
+            gate(accepting: AcceptedRisk.Kind.ofStops.map(\.rawValue)).lines == [
                 "a safe to stop: no", "  no: orders would have no majority",
             ])
     }
@@ -230,7 +230,7 @@ import WarrenReports
     @Test("what the user may not read is unknown, whatever is accepted")
     func closedVhost() {
         #expect(
-            gate(accepting: AcceptedRisk.Kind.allCases.map(\.rawValue), omission: "vhost shop is closed").lines.first
+            gate(accepting: AcceptedRisk.Kind.ofStops.map(\.rawValue), omission: "vhost shop is closed").lines.first
                 == "a safe to stop: unknown")
     }
 

@@ -150,7 +150,7 @@ struct QueueBehaviourTests {
         queue.effectivePolicyDefinition = ["shred-after": 5, "federation-upstream-set": "all"]
         let settings = ["shred-after", "x-message-deduplication", "x-queue-type=rabbit_jms_queue"]
         #expect(behaviour(queue).losses() == settings.map(Hazard.unknownSetting))
-        for version in ["3.9.29", "4.4.0", "5.0.0"] {
+        for version in ["3.9.29", "4.5.0", "5.0.0"] {
             #expect(
                 behaviour(Given.queue("q"), version).hazards(heldSince: nil) == [.unknownRelease("RabbitMQ \(version)")]
             )

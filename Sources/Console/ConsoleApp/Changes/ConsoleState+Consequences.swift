@@ -26,7 +26,6 @@ extension ConsoleState {
         func noteLines(_ sentences: [String]) -> [DialogLine] {
             sentences.flatMap { DialogLine.wrap($0, after: [Impact.Severity.note.sign], width) }
         }
-
         let remarks = radius.description(at: now).remarks
         // Where the messages go comes first.
         var lines = radius.details == nil ? [] : remarks.flatMap { DialogLine.wrap($0, .text, width) }

@@ -105,7 +105,6 @@ extension SideEffects {
         for (queue, sentences) in planWarningsByQueue {
             for sentence in sentences { all[.sentence(sentence, about: queue)] = .init() }
         }
-
         return all
     }
 }

@@ -40,7 +40,6 @@ extension ChangeOrder {
             return BlastRadius(needsTypedName: isLogin) { age in
                 let loginWarning: [String] =
                     isLogin ? ["This console is logged in as this user, and stops working at once."] : []
-
                 return loginWarning + [
                     "It has \(connectionsText) (\(age)).",
                     vhosts.isEmpty

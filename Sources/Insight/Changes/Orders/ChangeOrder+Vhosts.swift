@@ -83,7 +83,6 @@ extension BlastRadius {
             [
                 "\(queueCount.counting("queue")) with \(messagesText) "
                     + "will be deleted (\(age)).",
-
                 "Also deleted: \(otherLosses.joined(separator: "; ")).",
                 "This cannot be undone.",
             ]

@@ -188,7 +188,6 @@ extension BlastRadius {
     package static func purging(_ queues: [QueueInfo], on broker: BrokerTraits = .unknown, remarks: [String] = [])
         -> BlastRadius
     {
-
         let ready = MessageTotal(queues, \.messagesReady)
         let unacked = MessageTotal(queues, \.messagesUnacknowledged)
         var radius = BlastRadius(lostMessages: ready.exact) { age in

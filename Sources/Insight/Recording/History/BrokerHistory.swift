@@ -18,6 +18,8 @@ package struct BrokerHistory: Hashable, Sendable {
     package struct Limits: Hashable, Sendable {
         package var age: Seconds = 7 * 86_400
         package var bytes = 350_000_000
+        /// This much of the newest data stays, however old it seems to be.
+        package var newest: Seconds = 86_400
     }
 
     /// One recording.
@@ -36,7 +38,7 @@ package struct BrokerHistory: Hashable, Sendable {
 
     /// The seconds after which a writer starts a new recording, so that any moment can be read quickly.
     static let segmentTime: Seconds = 900
-    private static let day: Seconds = 86_400
+
     /// A file counts as at least this large, which also limits the number of files.
     private static let minFileBytes = 10_000
     private static let recordingSuffix = ".jsonl.gz"
@@ -122,14 +124,13 @@ package struct BrokerHistory: Hashable, Sendable {
     /// The clock may be wrong, so the newest day of data is never deleted for its age.
     func prune(at now: Double) {
         let files = Self.files(in: directory).sorted { $0.modifiedAt > $1.modifiedAt }
-        let newestOldTime = files.first { now - $0.modifiedAt > limits.age }?.modifiedAt
-        let hasRecentData = files.contains { now - $0.modifiedAt <= limits.age && now - $0.modifiedAt > Self.day }
-        let keptSince = hasRecentData ? now - limits.age : (newestOldTime ?? now) - Self.day
+        // What was written under a clock that has jumped ahead does not count as the newest data.
+        let newestTime = files.first { now - $0.modifiedAt > limits.newest }?.modifiedAt ?? now
+        let keptSince = min(now - limits.age, newestTime - limits.newest)
         var bytes = 0
         for file in files {
             bytes += max(file.size, Self.minFileBytes)
-            let isExpired = now - file.modifiedAt > limits.age && file.modifiedAt < keptSince
-            if bytes > limits.bytes || isExpired { unlink("\(directory)/\(file.name)") }
+            if bytes > limits.bytes || file.modifiedAt < keptSince { unlink("\(directory)/\(file.name)") }
         }
     }
 

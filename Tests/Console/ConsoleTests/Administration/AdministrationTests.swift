@@ -106,7 +106,9 @@ struct AdministrationTests {
         var monitor = state.monitor
         monitor.vhosts.value?.append(VhostInfo(name: "a"))
         _ = state.update(.monitor(monitor), at: state.now)
-        #expect(state.press(keys("c\n")).sent == .setPermission(PermissionInfo(user: "app", vhost: cell.id.vhost)))
+        let asked = state.press(keys("c\n"))
+        #expect(
+            state.answer(asked, with: .empty).sent == .setPermission(PermissionInfo(user: "app", vhost: cell.id.vhost)))
     }
 
     @Test("LavinMQ is offered no topic permissions and no limits of users")

@@ -31,7 +31,7 @@ func refusedFormComesBack() throws {
     var (state, consoleOrder) = try declared("x-max-length=5")
     _ = state.update(.performed(consoleOrder, .failure(.refused("queue 'jobs'", reason: reason))), at: state.now)
     let form = try #require(state.form)
-    #expect(form.fields.map(\.text) == ["jobs", "/", "classic", "no", "", "", "yes", "no", "x-max-length=5"])
+    #expect(form.fields.map(\.text) == ["jobs", "/", "classic", "no", "", "", "yes", "no", "x-max-length=5", "no"])
     #expect(form.focus == 8)
     #expect(state.lines.contains { $0.contains("The broker refused") } && state.lines.contains { $0.contains(" end ") })
 }
@@ -217,7 +217,11 @@ func messageTTLWithUnit(text: String) throws {
     state.enter(text: "cjobs")
     _ = state.press(Array(repeating: .tab, count: 5))
     state.enter(text: text)
-    #expect(state.form?.summary == ["Creates jobs with x-message-ttl=7200000."])
+    #expect(
+        state.form?.summary == [
+            "Creates jobs with x-message-ttl=7200000.",
+            "Applications must declare it with the same arguments, unless you set them by policy.",
+        ])
 }
 
 @Test("a form's fields come first, and do not move while its preview and its errors change", arguments: [24, 36, 55])

@@ -23,7 +23,8 @@ struct SideEffectDialogTests {
         let effects = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
         #expect(!(asked + effects).contains { if case .perform = $0 { true } else { false } })
         #expect(state.render().text.contains("A length limit drops 1 message from the head of invoices."))
-        #expect(state.press([.tab, .enter]).contains { if case .perform = $0 { true } else { false } })
+        #expect(state.press(["y"]).sent == nil && state.render().text.contains("[ ] ✖ A length limit"))
+        #expect(state.press([" ", "y"]).sent != nil)
     }
 
     @Test("no to the side effects of a form brings the form back with what was typed")

@@ -46,13 +46,13 @@ func plainPatterns() throws {
 /// Each further "a" doubles the steps of `^(a+)+$`.
 private let hardName = String(repeating: "a", count: 30) + "!"
 
-@Test("a filter that reaches the limit of matching names its pattern, hides no row, and stays open on Enter")
+@Test("a filter that reaches the limit of matching names its pattern, lists no row, and stays open on Enter")
 func limitInThePanel() throws {
     let queues = ["aaa", "b", hardName].map { QueueInfo(vhost: "/", name: $0) }
     var state = try Fixture.console(columns: 160, monitor: Fixture.monitor { $0.queues.value = Page(whole: queues) })
     _ = state.press("/~^(a+)+$".map(Key.character) + [.enter])
     #expect(state.lines[2].contains("the pattern '^(a+)+$' reached the limit of matching on '\(hardName)'"))
-    #expect(state.queues.rows.count == 3 && state.queues.filter.isEmpty)
+    #expect(state.queues.rows.isEmpty && state.queues.filter.isEmpty)
 }
 
 @Test("a filter that reaches the limit on a queue of another page says so above the list")
@@ -63,7 +63,7 @@ func limitInTheCounts() throws {
     rig.handle(.paste("~^(a+)+$"))
     rig.press([.enter])
     #expect(!rig.names.contains(hardName))
-    #expect(rig.text.contains("not filtered: the pattern '^(a+)+$' reached the limit"), "\(rig.text)")
+    #expect(rig.text.contains("filter failed: the pattern '^(a+)+$' reached the limit"), "\(rig.text)")
     rig.press([.escape])
     #expect(!rig.text.contains("reached the limit"))
 }

@@ -56,10 +56,26 @@ struct BodyFieldTests {
     }
 
     @Test(
-        "numbers can be compared, and other words with these signs are text",
+        "a condition that may be mistyped is refused, because its negation would select every message",
+        arguments: [
+            "!total>1,000", "!total>", "!total>many", "!error='timeout'", "!error=“timeout”", "!'timeout'",
+            "!error==timeout",
+            "error!=timeout", "!total=>5", "!error=time*", "!~time", "! error=timeout", "!total > 5", "!total <5",
+        ])
+    func mistyped(text: String) {
+        #expect(throws: MessageSelection.Problem.self) { try MessageSelection(parsing: text) }
+    }
+
+    @Test("a tab separates conditions as a space does")
+    func tab() throws {
+        #expect(try MessageSelection(parsing: "!a=1\tb=2") == MessageSelection(parsing: "!a=1 b=2"))
+    }
+
+    @Test(
+        "numbers can be compared, and a tag or a quoted word with these signs is text",
         arguments: [
             ("body.total>9", true), ("body.total>10", false), ("body.total>=10", true), ("body.total<10", false),
-            ("!body.total<=10", false), ("body.note>1", false), ("<b>1", true), ("b>1a", true),
+            ("!body.total<=10", false), ("body.note>1", false), ("<b>1", true), (#""b>1a""#, true), ("total<1k", true),
         ])
     func numbers(filter: String, matches: Bool) throws {
         let message = TailFixture.message(0, body: #"{"total": 10, "note": "<b>1a"}"#)

@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 import WarrenAMQP
+import WarrenBasics
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenMessagesModel
@@ -119,9 +120,9 @@ struct BrowserTests {
     }
 
     @Test(
-        "the form says what a return could drop; without a safety copy the queue's name must be typed",
+        "the form mentions a delivery limit only if Warren cannot lift it, and reading on is a box that starts empty",
         arguments: [
-            ("3.13.7", -1, true), ("4.3.6", 1, true), ("4.1.0", nil, true), ("4.3.6", nil, false),
+            ("3.13.7", -1, true), ("4.3.6", 1, true), ("4.1.0", nil, false), ("4.3.6", nil, false),
             ("3.10.8", nil, false),
         ] as [(String, Int?, Bool)], [true, false])
     func deliveryLimit(broker: (version: String, limit: Int?, warns: Bool), allowsCopies: Bool) async throws {
@@ -132,14 +133,15 @@ struct BrowserTests {
         state.settings.allowsCopies = allowsCopies
         queue.arguments["x-delivery-limit"] = broker.limit.map(JSONValue.integer)
         queue.members = nil
-        _ = await state.plan(state.press(["m"]), with: [queue], version: broker.version)
-        #expect(state.shows("counts") == broker.warns && state.shows("safety copy") == allowsCopies)
-        #expect(state.shows(allowsCopies ? "saved to a copy" : "No copy is kept") == broker.warns)
+        _ = await state.plan(state.press(["m"]), with: [queue], version: broker.version, hasPolicies: true)
+        #expect(state.shows("Read on past") == broker.warns && state.shows("safety copy") == allowsCopies)
         let effects = state.press([.enter])
-        guard broker.warns, !allowsCopies else { return #expect(effects.performed != nil) }
-        #expect(await state.plan(effects, with: [queue], version: broker.version).performed == nil)
-        #expect(state.press([.tab, .tab, .enter]).performed == nil)
-        #expect(state.press([.backTab] + typed("invoices") + [.enter]).performed != nil)
+        guard broker.warns else { return #expect(effects.performed != nil) }
+        #expect(await state.plan(effects, with: [queue], version: broker.version, hasPolicies: true).performed == nil)
+        #expect(state.shows("[ ] ✖ Read on past a message at the delivery limit"))
+        var accepting = state
+        #expect(state.press(["y"]).performed?.permit.risks == [])
+        #expect(accepting.press([" ", "y"]).performed?.permit.risks == [.lostMessages])
     }
 
     @Test("a form that is sent before its warnings were shown leads to a confirmation with them")

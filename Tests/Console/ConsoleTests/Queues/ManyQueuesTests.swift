@@ -285,7 +285,7 @@ func heldBackAmongMany() async throws {
         rig.queues[1_999].messages = 1_999 + 1_500
     }
     await rig.state.plan(rig.state.press([" ", " ", "p"]), with: rig.queues)
-    #expect(rig.text.contains("Also deleted: 1,500 messages"))
+    #expect(rig.text.contains("[ ] ✖ Also delete 1,500 messages delayed or kept as dead letters."))
 }
 
 @Test("marked queues are read again for the question, however old their counts in the list are")

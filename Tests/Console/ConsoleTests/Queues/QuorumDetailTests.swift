@@ -41,11 +41,12 @@ private func delayedMessages() throws {
     }
 }
 
-@Test("purging and deleting count the delayed messages that they destroy")
+@Test("a deletion counts the delayed messages that it destroys, and a purge leaves them")
 private func delayedAreDestroyed() {
-    for radius in [BlastRadius.purging([retrying[0]]), .deleting([retrying[0]])] {
-        #expect(radius.lostMessages == 7 && radius.sentences(at: .zero)[1].contains(": 7 messages delayed"))
-    }
+    let purge = BlastRadius.purging([retrying[0]])
+    #expect(purge.lostMessages == 0 && purge.sentences(at: .zero)[1].hasPrefix("Not purged: 7 messages delayed"))
+    let radius = BlastRadius.deleting([retrying[0]])
+    #expect(radius.lostMessages == 7 && radius.sentences(at: .zero)[1].contains(": 7 messages delayed"))
 }
 
 @Test("a consumer that returns its messages for a retry is not called stuck", arguments: [0.0, 8.0])

@@ -131,10 +131,24 @@ import WarrenTerminal
     @Test("the oldest files are dropped first, by size and by age", arguments: [true, false])
     func bounds(isBySize: Bool) throws {
         var bounded = history()
-        bounded.limits = isBySize ? .init(bytes: 35_000) : .init(age: 1_500)
+        bounded.limits = isBySize ? .init(bytes: 35_000) : .init(age: 1_500, newest: 100)
         for run in 0..<6 { watch(run * 1_000...run * 1_000 + 10, history: bounded) }
         let starts = bounded.segments.map { Int($0.times.lowerBound - start) }
         #expect(starts == (isBySize ? [3_000, 4_000, 5_000] : [4_000, 5_000]))
+    }
+
+    @Test("a clock that is eight days ahead deletes neither the newest day nor the history of another broker")
+    func wrongClock() throws {
+        let day = 86_400
+        for time in [0, 2 * day, 2 * day + 1_000] { watch(time...time + 10) }
+        let parent = URL(filePath: history().directory).deletingLastPathComponent()
+        let other = parent.appending(path: "other").path(percentEncoded: false)
+        try FileManager.default.copyItem(atPath: history().directory, toPath: other)
+        let otherFiles = try FileManager.default.contentsOfDirectory(atPath: other)
+        watch(10 * day...10 * day + 10)
+        #expect(history().segments.map { Int($0.times.lowerBound - start) } == [2 * day, 2 * day + 1_000, 10 * day])
+        history().prune(at: Date().timeIntervalSince1970 + Double(30 * day))
+        #expect(try FileManager.default.contentsOfDirectory(atPath: other) == otherFiles)
     }
 
     @Test("a file that is cut off anywhere, or is garbage, costs only its own part", arguments: [0, 0.1, 0.5, 0.99, 2])

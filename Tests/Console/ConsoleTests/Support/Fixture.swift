@@ -166,9 +166,11 @@ extension ConsoleState {
     /// Answers each reading among some effects with the plan that a broker with these queues gives.
     @discardableResult
     mutating func plan(
-        _ effects: [Effect], with queues: [QueueInfo] = Fixture.queues(step: 0), version: String = "4.3.6"
+        _ effects: [Effect], with queues: [QueueInfo] = Fixture.queues(step: 0), version: String = "4.3.6",
+        hasPolicies: Bool = false
     ) async -> [Effect] {
-        let source = PlanSource(FixtureEndpoint(version: version, readable: queues, queueList: queues))
+        let source = PlanSource(
+            FixtureEndpoint(version: version, readable: queues, queueList: queues, hasPolicies: hasPolicies))
         var next: [Effect] = []
         for case .reread(let ticket, let consoleOrder) in effects {
             next += update(.reread(ticket, await consoleOrder.order.readConsequences(source)), at: now)

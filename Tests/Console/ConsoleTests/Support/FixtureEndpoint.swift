@@ -12,9 +12,11 @@ struct FixtureEndpoint: Inspecting {
     var channelList = Fixture.channels
     var totals = Fixture.overview(step: 0)
     var user: EndpointUser?
+    var hasPolicies: Bool?
 
     func capabilities() -> EndpointCapabilities {
-        var broker = EndpointCapabilities(product: .rabbitMQ, version: version, hasPolicies: !policyList.isEmpty)
+        var broker = EndpointCapabilities(
+            product: .rabbitMQ, version: version, hasPolicies: hasPolicies ?? !policyList.isEmpty)
         broker.user = user
         return broker
     }

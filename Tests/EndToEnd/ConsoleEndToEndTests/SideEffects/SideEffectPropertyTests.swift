@@ -119,10 +119,11 @@ private struct TopologyRun {
             try await compare()
         }
         let deletion = ConsoleOrder.deleteVhost(topology.vhost)
-        let words = try await deletion.order.readConsequences(PlanSource(endpoint)).get().describe("")
-        try require(words[0].hasPrefix(expected.queues.count.counting("queue")), "the dialog says \(words)")
+        let radius = try await deletion.order.readConsequences(PlanSource(endpoint)).get()
+        let words = radius.harms.map(\.sentence) + radius.describe("")
+        try require(words[1].hasPrefix(expected.queues.count.counting("queue")), "the dialog says \(words)")
         try require(
-            words[1].hasPrefix(expected.clients.count.counting("connection")), "the dialog says \(words)")
+            words[0].hasPrefix(expected.clients.count.counting("connection")), "the dialog says \(words)")
         _ = try await deletion.order.run(context).get()
         try require(await deletion.order.isDone(at: endpoint) == true, "the vhost is still there")
         for connection in connections { await connection.abort() }
