@@ -15,5 +15,7 @@ RUN apt-get update \
 USER 10001
 WORKDIR /home/warren
 ENV LANG=C.UTF-8 TERM=xterm-256color
+# A copy of messages on the container's own file system would be lost with it.
+ENV WARREN_COPIES_NEED_VOLUME=1
 ENTRYPOINT ["warren"]
 CMD ["demo"]

@@ -5,6 +5,7 @@ import WarrenChanges
 import WarrenConfig
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenRemote
 
 /// `warren definitions`: exports, compares and imports definitions, for scripts.
@@ -131,7 +132,8 @@ struct DefinitionsCommand: Subcommand {
         {
             if let warning = comparison.loginWarning { Main.warn(warning) }
             let plan = try await changes.plan([.importDefinitions(comparison, isFiltered: false)])[0]
-            for sentence in plan.radius.effects.sentences { Main.warn(sentence) }
+            let refused = changes.acceptance.omissions(in: plan.radius.harms).map(\.sentence)
+            for sentence in plan.radius.effects.sentences where !refused.contains(sentence) { Main.warn(sentence) }
             return (plan, changes.acceptable([plan]).failure)
         }
 

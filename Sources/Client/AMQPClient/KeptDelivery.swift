@@ -1,5 +1,7 @@
 /// A copy of a delivery, which stays valid after the `onDelivery` callback has returned.
 package struct KeptDelivery: Sendable {
+    private static let overheadBytes = 160
+
     package let tag: UInt64
     private let isRedelivered: Bool
     private let address: [UInt8]
@@ -26,6 +28,9 @@ package struct KeptDelivery: Sendable {
             [UInt8(clamping: name.count)] + name.prefix(255)
         }
     }
+
+    /// About how many bytes of memory it takes.
+    package var size: Int { Self.overheadBytes + address.count + header.count + body.count }
 
     /// Passes the delivery to `receiver`; its bytes are valid during the call.
     package func withDelivery(_ receiver: (ClientChannel.Delivery) -> Void) {

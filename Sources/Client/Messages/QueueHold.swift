@@ -83,7 +83,10 @@ final class QueueHold: MessageSource, MessageMoving {
                 receivedBytes = channel.receivedBodyBytes
                 self?.safety.flushIfNeeded { [weak self] in self?.fail($0.description) }
             }
-            channel.onEnd = { [weak self] in self?.fail("\($0)") }
+            channel.onEnd = { [weak self] error in
+                // An overdue hold closes the connection itself, and then gives its own reason.
+                if self?.contents.withLock({ $0.overdueReason }) == nil { self?.fail("\(error)") }
+            }
         }
     }
 

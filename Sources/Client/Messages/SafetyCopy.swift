@@ -19,6 +19,8 @@ final class SafetyCopy: Sendable {
         var whenAdded: [Hazard] = []
         /// Whether the message was acknowledged on its own, and so has left its source queue.
         var isAcknowledged = false
+        /// Whether its target has got a limit or a TTL during the move.
+        var isAtStricterTarget = false
     }
 
     private struct Contents {
@@ -78,6 +80,9 @@ final class SafetyCopy: Sendable {
             return
         }
         @Sendable func open() throws(MessageFileError) -> MessageFileWriter {
+            if let reason = DiskSpace.lackOfVolume(for: directory) {
+                throw MessageFileError(reason, isDiskFailure: true)
+            }
             let fourHexDigits = String(UInt32.random(in: 0x1000...0xFFFF), radix: 16)
             // If `queue` is the temporary queue of a conversion, name the file after the queue that is converted.
             let originalQueue = ConversionNames(queue).queue
@@ -101,19 +106,32 @@ final class SafetyCopy: Sendable {
         contents.withLock { contents in
             let whenReturned = whenReturned.filter { !(contents.isLimitLifted && $0.isOfDeliveryLimit) }
             guard !whenReturned.isEmpty || !whenAdded.isEmpty else { return }
-            if contents.entries[delivery.tag] == nil {
-                var saved = SavedMessage(delivery.message, from: ConversionNames(queue).queue)
-                saved.isSafetyCopy = true
-                writer?.add(saved)
-                contents.entries[delivery.tag] = Entry(position: contents.entries.count)
-                contents.hasUnwritten = true
-            }
+            save(delivery, in: &contents)
             if !whenReturned.isEmpty { contents.entries[delivery.tag]?.whenReturned = whenReturned }
             if whenReturned.contains(where: \.isOfDeliveryLimit) { contents.hasSeenMessageAtLimit = true }
             guard !whenAdded.isEmpty else { return }
             contents.entries[delivery.tag]?.whenAdded = whenAdded
             contents.targets.formUnion(targets.map(\.queue.name.exact))
         }
+    }
+
+    /// Adds messages that have reached a target whose new policies may have dropped them.
+    func addMoved(_ deliveries: some Sequence<KeptDelivery>) {
+        contents.withLock { contents in
+            for kept in deliveries {
+                kept.withDelivery { save($0, in: &contents) }
+                contents.entries[kept.tag]?.isAtStricterTarget = true
+            }
+        }
+    }
+
+    private func save(_ delivery: ClientChannel.Delivery, in contents: inout Contents) {
+        guard contents.entries[delivery.tag] == nil else { return }
+        var saved = SavedMessage(delivery.message, from: ConversionNames(queue).queue)
+        saved.isSafetyCopy = true
+        writer?.add(saved)
+        contents.entries[delivery.tag] = Entry(position: contents.entries.count)
+        contents.hasUnwritten = true
     }
 
     /// Whether the target could drop a copied message. If so, messages may be acknowledged at the source only after
@@ -167,7 +185,6 @@ final class SafetyCopy: Sendable {
     /// Records that a message was acknowledged in its source queue. With `multiple`, so were all earlier ones.
     func markAcknowledged(_ tag: UInt64, multiple: Bool) {
         contents.withLock { if multiple { $0.acknowledgedUpTo = tag } else { $0.entries[tag]?.isAcknowledged = true } }
-
     }
 
     /// Returns once the copy of the `count` messages that will be requeued is on the disk. If a requeue could drop some,
@@ -246,6 +263,7 @@ final class SafetyCopy: Sendable {
                 return !entry.whenReturned.allSatisfy { $0.isSurvived(after: report) }
             }
             let addedAtRisk = contents.entries.filter { tag, entry in
+                if entry.isAtStricterTarget { return true }
                 // An unacknowledged message has not left its source, so the target cannot have lost the only copy.
                 guard contents.isAcknowledged(tag) else { return false }
                 guard let consumedWithin else { return !entry.whenAdded.isEmpty }

@@ -30,6 +30,19 @@ package struct DiskSpace: Sendable {
         access(existingPart(of: path), W_OK) == 0 ? nil : String(cString: strerror(errno))
     }
 
+    /// Why a copy of messages would be lost with the container; nil if it would not. The image sets the variable.
+    package static func lackOfVolume(for path: String) -> String? {
+        guard ProcessInfo.processInfo.environment["WARREN_COPIES_NEED_VOLUME"] == "1",
+            device(of: existingPart(of: path)) == device(of: "/")
+        else { return nil }
+        return "a copy would be lost with the container; mount a volume, as with -v warren:/home/warren"
+    }
+
+    private static func device(of path: String) -> dev_t? {
+        var status = stat()
+        return stat(path, &status) == 0 ? status.st_dev : nil
+    }
+
     /// The path without its last components that have yet to be created.
     private static func existingPart(of path: String) -> String {
         var part = URL(filePath: path).standardizedFileURL.path

@@ -155,7 +155,7 @@ package struct MoveOrder: Hashable, Sendable {
     /// Whether the order deletes every message that it takes from its queue, so that none can come to harm.
     var deletesAll: Bool { target == .nowhere && source == .queue && !holdsMessages }
     /// Whether what is published or saved replaces the original.
-    var replacesOriginals: Bool { target != .nowhere && !keeps && !isRestore }
+    package var replacesOriginals: Bool { target != .nowhere && !keeps && !isRestore }
 
     /// Whether the messages are still in the queue ``from``, rather than read from a file or a stream, or copied from
     /// an exchange. Listed messages are still in the queue if they have a delivery tag.

@@ -366,7 +366,9 @@ package struct MoveRouter: Sendable {
         // A framework that has moved a message to an error queue has not recorded its key, so no known route is lost. The
         // user is told of the new one when reviewing the messages.
         let hasNoRouteToLose = address.keys.isEmpty && !plan.order.listed.isEmpty && plan.order.isReviewed
-        guard way.deadLetters != .dropped || acceptsLostRoutes || hasNoRouteToLose else {
+        // A conversion is meant to change nothing for applications, so it is rolled back instead.
+        let mayLoseRoute = acceptsLostRoutes && plan.order.conversionLeg != .out
+        guard way.deadLetters != .dropped || mayLoseRoute || hasNoRouteToLose else {
             return .stays(.deadLetterRoute)
         }
         if address.needsRetryRoute, losesRetryRoute(address, by: way, to: name, topology) {

@@ -26,7 +26,7 @@ struct MovePacingTests {
     @Test("a move publishes at most one window beyond what the last reading of the policies has covered")
     func window() {
         var watch = TargetWatch()
-        for _ in 0..<MoveOrder.window { watch.recordPublish() }
+        for _ in 0..<MoveOrder.window { watch.recordPublish(bytes: 100) }
         #expect(watch.mustWait)
 
         let hasBegun = watch.beginReadingIfDue(unanswered: 300, at: start)
@@ -35,10 +35,21 @@ struct MovePacingTests {
         #expect(watch.uncovered == 300 && !watch.mustWait)
     }
 
+    @Test("a move of large messages waits for a reading before it has published more than it can keep for a copy")
+    func largeMessages() {
+        var watch = TargetWatch()
+        while !watch.mustWait { watch.recordPublish(bytes: 1 << 20) }
+        #expect(watch.uncovered << 20 < RecentMessages.maxBytes)
+
+        let hasBegun = watch.beginReadingIfDue(unanswered: 1, at: start)
+        watch.recordSuccess()
+        #expect(hasBegun && watch.uncovered == 1 && !watch.mustWait)
+    }
+
     @Test("a move gives up after the third failed reading in a row")
     func failures() {
         var watch = TargetWatch()
-        watch.recordPublish()
+        watch.recordPublish(bytes: 100)
         let givesUp = (1...3).map { attempt in
             watch.beginReadingIfDue(unanswered: 0, at: start + .seconds(2 * Int64(attempt))) && watch.recordFailure()
         }

@@ -6,6 +6,7 @@ import os
 import pathlib
 import select
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -123,8 +124,8 @@ class Broker:
         amqp_port, http_port = map(int, text.split(","))
         return Broker({"amqp": [amqp_port], "http": [http_port]})
 
-    def uri(self, vhost="%2F"):
-        return f"amqp://guest:guest@127.0.0.1:{self.ports['amqp'][0]}/{vhost}"
+    def uri(self, vhost="%2F", node=0):
+        return f"amqp://guest:guest@127.0.0.1:{self.ports['amqp'][node]}/{vhost}"
 
     def url(self, node=0):
         return f"http://127.0.0.1:{self.ports['http'][node]}"
@@ -253,6 +254,15 @@ class Warren(Server):
     def bring_back(self, node, fault):
         self.hurt(node, self.UNDO[fault])
 
+    def pause(self, nodes, fault="pause"):
+        running = min({0, 1, 2} - set(nodes))
+        for node in nodes:
+            answer = self.api("POST", "warren/faults", {"node": self.node_name(node), "fault": fault}, running)
+            assert answer[0] < 300, answer
+
+    def resume(self, nodes):
+        self.pause(nodes, fault="resume")
+
 
 class RabbitMQ(Server):
     """A RabbitMQ with options of rabbitmq.py. That script kills the nodes when its standard input closes."""
@@ -288,6 +298,14 @@ class RabbitMQ(Server):
 
     def bring_back(self, node, fault):
         self.order(f"start {node + 1}")
+
+    def pause(self, nodes):
+        for node in nodes:
+            os.kill(self.pids[node], signal.SIGSTOP)
+
+    def resume(self, nodes):
+        for node in nodes:
+            os.kill(self.pids[node], signal.SIGCONT)
 
     def start_nodes(self, nodes, verb="start"):
         """Starts them together, because each may wait for the others, and notes their new processes."""

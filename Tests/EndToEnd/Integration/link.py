@@ -5,22 +5,27 @@ import http.client
 import http.server
 import re
 import socket
+import struct
 import threading
 import time
+
+PROTOCOL_HEADER, METHOD_FRAME = b"AMQP\x00\x00\x09\x01", 1
 
 
 class Link(http.server.ThreadingHTTPServer):
     """A proxy on a free port. Each request waits `delay` seconds; on a `busy` link, one after the other.
 
     `route` gets each path, and returns the path to forward, or a status to answer with, or None to give no answer.
+    `edit` gets the path and the text of each answer, and returns the text to pass on.
     """
     request_queue_size = 128
 
-    def __init__(self, port, delay=0, busy=False, route=lambda path: path):
+    def __init__(self, port, delay=0, busy=False, route=lambda path: path, edit=None):
         super().__init__(("127.0.0.1", 0), Handler)
         self.broker_port = port
         self.delay = delay
         self.route = route
+        self.edit = edit
         self.turn = threading.Lock() if busy else contextlib.nullcontext()
         self.closing = threading.Event()
         self.waiting = set()
@@ -70,9 +75,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def forward(self, path, body):
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.broker_port, timeout=90)) as broker:
+            edit = self.server.edit
+            if edit:
+                del self.headers["Accept-Encoding"]
             broker.request(self.command, path, body, dict(self.headers))
             reply = broker.getresponse()
-            return reply.status, reply.headers, reply.read()
+            content = reply.read()
+            return reply.status, reply.headers, edit(path, content.decode()).encode() if edit else content
 
     do_GET = do_PUT = do_POST = do_DELETE = answer
 
@@ -153,3 +162,21 @@ class HeldBackSettlements(Wire):
     def release(self, target):
         with self.turn, contextlib.suppress(OSError):
             target.sendall(self.held.pop(target, b""))
+
+
+class Tap(Wire):
+    """Calls `before` with the class and the method of each method frame, just before it passes in either direction."""
+
+    def __init__(self, port, before):
+        super().__init__(port, speed=1e9)
+        self.before = before
+        self.unread = collections.defaultdict(bytes)
+
+    def pass_on(self, data, target, is_from_broker):
+        frames = self.unread[target] + data.removeprefix(PROTOCOL_HEADER)
+        while len(frames) >= 7 and len(frames) >= (size := 8 + int.from_bytes(frames[3:7], "big")):
+            if frames[0] == METHOD_FRAME:
+                self.before(struct.unpack("!HH", frames[7:11]))
+            frames = frames[size:]
+        self.unread[target] = frames
+        target.sendall(data)

@@ -427,7 +427,7 @@ def test_the_help_of_a_mistyped_subcommand_names_the_right_one(binary):
 def test_bare_warren_shows_its_addresses_the_login_and_the_next_step(binary, tmp_path):
     amqp, http = free_port(), free_port()
     with Console(tmp_path, binary, "--amqp-port", amqp, "--http-port", http) as console:
-        console.expect(f"amqp://127.0.0.1:{amqp}", f"http://127.0.0.1:{http}", "guest, password guest", "Next: 2 then c")
+        console.expect(f"amqp://127.0.0.1:{amqp}", f"http://127.0.0.1:{http}", "guest, password guest", "declares a queue")
         assert listens(amqp) and listens(http)
         console.press("2", "c")
         assert "Listening" not in console.expect("Declare")

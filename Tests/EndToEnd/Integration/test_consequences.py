@@ -203,7 +203,7 @@ def test_sending_back_never_puts_a_message_back_to_be_dropped_where_that_can_be_
     place.read("work", 3, then="reject")
     place.wait("dead", 3)
     place.publish("work", residents)
-    result = place.messages("move", "dead", "--to-origin", "--no-copy", "--yes")
+    result = place.messages("move", "dead", "--to-origin", "--no-copy", "--accept", "lost-messages", "--yes")
     assert (place.ready("work"), place.ready("dead")) == (residents + moved, 3 - moved), result
 
 
@@ -246,7 +246,10 @@ def test_a_file_that_is_used_every_day_restores_each_message_once_and_keeps_all_
     file.write_text("")
     assert day(15) == 15
     file.write_text(file.read_text().replace("letters 0", "edited"))
-    assert "Another version of this file was already restored" in succeeds(place, "restore", file, "orders").stderr
+    refused = place.messages("restore", file, "orders", "--yes")
+    assert refused.returncode == 1 and "Another version of this file" in refused.stderr and place.ready("orders") == 0
+    succeeds(place, "restore", file, "orders", "--accept", "duplicated-messages")
+    assert place.ready("orders") == 15
 
 
 @on()
@@ -288,7 +291,7 @@ def test_a_move_leaves_room_for_another_publisher_and_claims_no_more_than_it_kno
         with Publisher(place.uri, "", "orders", burst=20, pause=1) as publisher:
             result = succeeds(place, "move", "errors", "--to", "orders")
         eventually(lambda: len(worker.processed) == 400 + len(publisher.confirmed), "every message")
-    assert "other publishers can still" in result.stderr and "cannot tell whether" in result.stdout, result
+    assert "Other publishers can make orders drop" in result.stderr and "cannot tell whether" in result.stdout, result
 
 
 @on("3.13")
@@ -310,7 +313,7 @@ def test_an_import_names_the_messages_that_its_policies_drop_and_warns_of_nothin
     place.declare("jobs", "classic")
     place.publish("jobs", 50)
     file = place.folder / "definitions.json"
-    for pattern, warnings in ("^jobs", ["drops 40 messages from the head of jobs", "beyond a limit of 10 messages"]), ("^mail", []):
+    for pattern, warnings in ("^jobs", ["beyond a limit of 10 messages", "is left out: A length limit drops 40 messages"]), ("^mail", []):
         file.write_text(json.dumps({"vhosts": [{"name": place.vhost}, {"name": "new"}], "queues": [{"vhost": "new", "name": "a", "durable": True}],
                                     "policies": [{"vhost": place.vhost, "name": "limit", "pattern": pattern, "definition": {"max-length": 10}}]}))
         *said, last = place.warren("definitions", "import", file).stderr.splitlines()

@@ -90,7 +90,7 @@ def test_the_debug_log_of_a_console_has_no_password_token_shovel_uri_or_message_
     # RabbitMQ quotes a URI that it refuses.
     refused = {"vhost": place.vhost, "component": "shovel", "name": "typo", "value": {**shovel, "src-uri": "x" + shovel["src-uri"]}}
     (tmp_path / "typo.json").write_text(json.dumps({"parameters": [refused]}))
-    assert run(binary, "definitions", "import", *with_password, tmp_path / "typo.json", "--yes", *logging, env={"XDG_STATE_HOME": tmp_path}).returncode == 1
+    assert run(binary, "definitions", "import", *with_password, tmp_path / "typo.json", "--yes", "--accept", "other-brokers", *logging, env={"XDG_STATE_HOME": tmp_path}).returncode == 1
 
     text = log.read_text()
     for evidence in "user 'ada'", "user 'ops'", "/api/shovels", ": connected", ": 400, ":

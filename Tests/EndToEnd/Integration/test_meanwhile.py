@@ -14,6 +14,7 @@ from terminal import Console
 from test_consequences import on, succeeds
 
 CTRL_D, UP = "\x04", "\x1bOA"
+READ_ON = "--accept=lost-messages=dead"
 pytestmark = pytest.mark.usefixtures("release")
 
 
@@ -32,6 +33,7 @@ def start(place, *words):
 
 
 def fragile_queue(place, count, size):
+    """Its delivery limit is an argument, which Warren cannot lift."""
     place.declare("dead", "quorum", delivery_limit=0)
     place.publish("dead", count, size=size)
     place.wait("dead", count)
@@ -40,34 +42,35 @@ def fragile_queue(place, count, size):
 # Deliveries in flight
 
 @on("4.3")
-def test_a_broken_link_loses_at_most_50_messages_and_the_result_says_so(place):
+def test_a_user_who_reads_on_past_the_delivery_limit_loses_at_most_50_messages_to_a_broken_link(place):
     fragile_queue(place, 1_500, size=1_000)
     with Wire(place.broker.ports["amqp"][0], speed=500_000) as wire:
-        with start(place, "queues", "purge", "dead", "--keep-copy", "--yes", "--amqp", wire.uri) as purge:
+        with start(place, "queues", "purge", "dead", "--keep-copy", "--yes", READ_ON, "--amqp", wire.uri) as purge:
             eventually(lambda: wire.received > 200_000, "some messages")
             wire.cut()
             said = purge.communicate()[0]
     eventually(lambda: len(place.api("GET", "vhosts", "/connections")) <= 1, "the end of the connection")
     lost = 1_500 - len(saved(place)) - len(place.take("dead"))
     admitted = re.search(r"up to (\d+) (?:more )?may have been lost", said)
-    assert "Warren requests 50 messages at a time" in said and lost <= int(admitted[1] if admitted else 0) <= 50, said
+    assert "can lose up to 50 messages" in said and lost <= int(admitted[1] if admitted else 0) <= 50, said
 
 
 @on("4.3", warren=False)
-@pytest.mark.parametrize("delay, is_in_time", [(0.5, True), (60, False)])
-def test_messages_whose_requeue_is_held_back_return_to_their_queue_or_stay_in_the_copy(place, delay, is_in_time):
-    """RabbitMQ 4.3.6 holds back the requeues for more than 33 consumers, and a close turns them into failed deliveries."""
-    fragile_queue(place, 1_800, size=0)
+@pytest.mark.parametrize("delay, is_in_time", [(0.5, True), (90, False)])
+def test_a_look_keeps_the_limit_lifted_until_its_requeues_have_arrived(place, delay, is_in_time):
+    """RabbitMQ 4.3.6 holds back requeues while a queue is slow, and a close turns them into failed deliveries."""
+    place.policy("fragile", "^dead$", {"delivery-limit": 0})
+    place.declare("dead", "quorum")
+    place.publish("dead", 1_800)
+    place.wait("dead", 1_800)
     with HeldBackSettlements(place.broker.ports["amqp"][0], delay) as wire:
-        said = start(place, "messages", "save", "dead", place.folder / "saved.jsonl", "--yes", "--amqp", wire.uri).communicate()[0]
-    eventually(lambda: len(place.api("GET", "vhosts", "/connections")) <= 1, "the end of the connection")
-    if is_in_time:
-        assert (len(place.take("dead")), len(saved(place))) == (1_800, 0), said
-    else:
-        assert len(saved(place)) == 1_800 and "may have been" in said, said
+        save = start(place, "messages", "save", "dead", place.folder / "saved.jsonl", "--yes", "--amqp", wire.uri)
+        said = save.communicate()[0]
+    place.wait("dead", 1_800)
+    assert (save.returncode == 0, "has not shown" not in said) == (is_in_time, is_in_time), said
 
 
-@on("4.3")
+@pytest.mark.parametrize("product, release", [("rabbitmq", "4.3")], indirect=["release"])
 def test_a_move_waits_for_acks_that_may_be_held_back_so_that_no_message_comes_back(place):
     """RabbitMQ discards the acks that it still holds back when their channel is closed (rabbitmq-server issue 10327)."""
     place.declare("dead", "quorum")
@@ -86,7 +89,7 @@ def test_a_move_waits_for_acks_that_may_be_held_back_so_that_no_message_comes_ba
 def test_a_first_signal_waits_for_the_requested_messages_however_slowly_they_arrive(place, number, speed):
     fragile_queue(place, 200, size=20_000)
     with Wire(place.broker.ports["amqp"][0], speed) as wire:
-        with start(place, "queues", "purge", "dead", "--keep-copy", "--yes", "--amqp", wire.uri) as purge:
+        with start(place, "queues", "purge", "dead", "--keep-copy", "--yes", READ_ON, "--amqp", wire.uri) as purge:
             eventually(lambda: wire.received > 700_000, "the third round")
             purge.send_signal(number)
             said = purge.communicate()[0]
@@ -116,11 +119,14 @@ def test_dead_letters_whose_source_is_gone_are_found_to_be_at_risk_by_a_sample(p
 
 
 @on()
-def test_without_copies_nothing_is_written_and_the_plan_names_the_risk(place):
+def test_without_copies_nothing_is_written_and_reading_on_must_be_accepted(place):
     fragile_queue(place, 120, size=0)
     place.declare("work", "classic")
-    said = succeeds(place, "move", "dead", "--to", "work", "--no-copy").stderr
-    assert "No copy is kept" in said and place.ready("work") == 120 and not saved(place)
+    stopped = place.messages("move", "dead", "--to", "work", "--no-copy", "--yes")
+    assert stopped.returncode == 1 and "--accept lost-messages=dead" in stopped.stdout, stopped
+    assert (place.ready("work"), place.ready("dead")) == (1, 119)
+    succeeds(place, "move", "dead", "--to", "work", "--no-copy", READ_ON)
+    assert place.ready("work") == 120 and not saved(place)
 
 
 # The target
@@ -274,7 +280,7 @@ def test_an_import_names_unknown_keys_and_leaves_out_a_policy_that_they_would_wi
     assert place.api("GET", "policies") == []
 
 
-@pytest.mark.parametrize("command", [["perf", "--duration", "0.2"], ["drill", "run", "confirms", "--insecure"]], ids=lambda words: words[0])
+@pytest.mark.parametrize("command", [["perf", "--duration", "0.2", "--insecure"], ["drill", "run", "confirms", "--insecure"]], ids=lambda words: words[0])
 def test_a_load_test_and_a_drill_on_another_machine_obey_the_lock_and_are_logged(warren, binary, tmp_path, command):
     # This address is not loopback by name, but Linux connects it to this machine.
     words = [binary, *command, "--uri", warren.uri().replace("127.0.0.1", "0.0.0.0")]

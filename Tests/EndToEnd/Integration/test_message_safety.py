@@ -29,8 +29,6 @@ HOUR_MS, SHORT_MS, DELAY_MS = 3_600_000, 1_000, 100
 KEYS = ["order.paid", "order.sent", "work", "audit"]
 QUEUES = ["work", "dead", "other", "audit", "trap", "grave"]
 ACTIONS = ["look", "look", "take and restore", "move", "move some", "send back"]
-# What a notice must say about a setting that can cost a message.
-NAMED_AS = {"message-ttl": "expire", "delivery-limit": "delivery limit", "max-length": "limit", "max-length-bytes": "limit"}
 
 
 @dataclasses.dataclass
@@ -135,6 +133,7 @@ class Case:
             "send back": [["move", "dead", "--to-origin"]]}[self.action]
         done = [place.messages(*words, "--yes", *["--no-copy"] * (not self.keeps_copies)) for words in commands]
         assert all(each.returncode in (0, 1) for each in done), done
+        self.has_left_some = any(each.returncode == 1 for each in done)
         # Neither an error nor the progress of a slow move is a notice.
         notices = [line for each in done for line in each.stderr.splitlines() if not re.match(r"warren: |\d+ messages?, [\d.]+/s$", line)]
         return "\n".join(notices), "".join(each.stdout for each in done)
@@ -214,9 +213,7 @@ def check(case, subject, twin):
     assert all(str(copy) in result for copy in copies), f"a copy is not named; {said}"
     assert not copies or "saved to a copy" in notice, f"a copy was not announced; {said}"
     assert not case.is_safe or not (notice or copies), f"the queues are safe; {said}"
-    in_files = saved(*copies) | (saved(subject.folder / "file") if "resume at line" in result or " stay" in result else set())
-    settings = case.queues[case.source].settings | case.queues[case.target].settings
-    is_loss_named = "No copy is kept" in notice and any(NAMED_AS.get(setting, "\0") in notice for setting in settings)
+    in_files = saved(*copies) | (saved(subject.folder / "file") if case.has_left_some else set())
     seen = {case.action, *["copy"] * bool(copies), *["safe"] * case.is_safe}
 
     # Each message is alive, and no queue has one too many.
@@ -226,15 +223,15 @@ def check(case, subject, twin):
         where = f"{name} is in {found[name]} and its twin in {expected[name]}; {said}"
         assert lost in ([], [case.source]) and len(gained) <= len(lost), where
         if lost and not gained:
-            assert name in in_files or is_loss_named, where
-            seen.add("in a copy" if name in in_files else "announced loss")
+            assert name in in_files, where
+            seen.add("in a copy")
         elif "to after" in result:
             # It overflowed and was never rejected, so its origin is its latest death.
             continue
         elif gained and gained != [case.target]:
             assert "dead-lettered" in notice or case.queues[case.target].is_slow, where
         elif case.source != case.target and case.source in here and name in case.messages and case.action != "move some":
-            assert "stay" in result or "is full" in result or "refused" in result, where
+            assert case.has_left_some, where
 
     # A message that fails once more ends where it would have ended without Warren.
     keys = {each.name: each.key for each in theirs if each.queue == case.source}

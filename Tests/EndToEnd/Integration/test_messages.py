@@ -105,26 +105,16 @@ def test_dead_letters_of_three_causes_are_sent_back_dropped_and_saved_by_keys(pl
 
 
 @on_every_broker
-def test_without_a_copy_a_queue_with_a_delivery_limit_of_one_is_read_only_after_its_name_is_typed(place, release):
+def test_without_a_copy_any_number_of_looks_leaves_a_message_in_a_queue_with_a_delivery_limit_of_one(place, release):
     place.configure(copies=False)
     place.declare("fragile", "quorum", delivery_limit=1)
     place.channel.basic_publish("", "fragile", b"one", pika.BasicProperties(delivery_mode=2))
+    for look in range(4):
+        place.wait("fragile", 1)
+        assert place.messages("save", "fragile", place.folder / f"file {look}", "--yes").returncode == 0
     place.wait("fragile", 1)
-    refused = place.messages("save", "fragile", place.folder / "file")
-    assert refused.returncode == 1 and "the delivery limit of 1 is then dropped" in refused.stderr
-    assert "No copy is kept" in refused.stderr
-    with place.console("fragile") as console:
-        for is_typed in False, False, True:
-            console.press("m", "", "\r")
-            console.expect("Type the queue's name")
-            console.press(*(["fragile", "\r"] if is_typed else ["y", "\r", "\x1b", "\x1b"]))
-        console.expect("holds 1 ", "send back")
-        console.press("\x1b")
-        console.expect("1 message put back")
-    place.wait("fragile", 1)
-    headers = place.channel.basic_get("fragile", auto_ack=True)[1].headers
-    assert headers.get("x-acquired-count", headers.get("x-delivery-count")) == 1
-    assert release != "4.3" or "x-delivery-count" not in headers
+    assert [body for _, _, body in place.take("fragile")] == [b"one"]
+
 
 
 def test_a_script_sends_the_errors_of_frameworks_back_after_a_question_that_lists_the_destinations(new_place, warren):

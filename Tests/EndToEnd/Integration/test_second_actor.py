@@ -1,8 +1,9 @@
-"""A change loses only what its question has named, even if another client acts at a random moment after the plan.
+"""A change does what its verb says and nothing else, even if something interferes at a random moment after the plan.
 
-Each case fills a queue, starts a random change over a slow link, and lets a second actor publish, subscribe, set a policy, cut
-the link or send a signal: either while the question is open, or after a random share of the bytes. At the end, each message
-must be in a queue, in a file or with a consumer. The others must be covered by `Case.allowance`.
+Each case fills a queue and starts a random change over a slow link. It accepts no risk: `--yes` or `y` is its only answer. Then
+a second actor publishes, subscribes or sets a policy; the link is cut or a signal is sent; or the queue's leader or followers
+pause. At the end, pika counts: each message that the verb did not name must be in a queue, in a file or with a consumer. Only a
+cut link may lose the first message at risk. That and any duplicate must be in the result, with a status other than 0.
 
 A failure names its case; `--seed CASE --rounds 1` replays it.
 """
@@ -13,6 +14,7 @@ import json
 import random
 import re
 import signal
+import threading
 import time
 
 import pika
@@ -24,7 +26,7 @@ from live import LiveClient
 from place import Place
 from terminal import Console
 
-MAX_LOST_BY_LINK, MAX_LOST_BY_LIMIT = 50, 1_000
+MAX_PAUSE_SECONDS = 12
 # A count that has grown by no more than this does not change the question.
 TOLERATED_GROWTH = 1.25
 BODY_BYTES, TRANSFER_SECONDS, HANDSHAKE_BYTES = 300, 2, 1_500
@@ -45,6 +47,11 @@ COMMANDS = {
 KEYS = {"purge marked": "p", "purge marked with a copy": "p", "delete marked": CTRL_D, "delete marked with a copy": CTRL_D}
 DESTRUCTIVE = {"purge", "purge marked", "delete marked"}
 PUBLISHING = {"move", "move at a rate", "move some", "send back"}
+PAUSES = ["pause the leader", "pause the followers"]
+# These queues drop each message that is requeued. Warren can lift the limit of a policy, but not that of an argument.
+FRAGILE = ["fragile by policy", "fragile by argument"]
+# With these words a result says that the order has changed.
+REORDERED = "order may have changed|to the end of the queue"
 
 
 def number(pattern, text):
@@ -73,30 +80,40 @@ class Subscriber(LiveClient):
 
 
 class Case:
-    def __init__(self, seed):
+    def __init__(self, seed, nodes):
         draw = self.draw = random.Random(seed)
         self.seed = seed
         self.action = draw.choice([*COMMANDS, *sorted(PUBLISHING), *KEYS])
-        # A fragile queue drops each message that is requeued.
-        self.kind = "classic" if self.action == "convert" else draw.choice(["classic", "quorum", "fragile", "fragile"])
+        self.kind = "classic" if self.action == "convert" else draw.choice(["classic", "quorum", "quorum", *FRAGILE])
+        self.leader = draw.randrange(nodes)
         self.count = draw.choice([0, 0, 30, 400] if self.action in DESTRUCTIVE else [30, 400, 3_000])
-        self.asks = self.action in KEYS or draw.random() < 0.7
+        self.asks = self.action in KEYS or draw.random() < 0.3
         actors = ["publish", "subscribe", "signal"] + ["cut", "cut", "signal"] * (self.action not in DESTRUCTIVE)
+        actors += PAUSES * 2 * (nodes > 1)
         self.actor = draw.choice(actors + ["limit", "limit", "ttl"] * (self.action in PUBLISHING))
         self.is_at_question = self.asks and self.actor not in ("cut", "signal") and draw.random() < 0.6
         self.share = draw.random()
         self.agrees_again = draw.random() < 0.5
         # The last question that was confirmed, and what Warren said after it.
         self.question, self.result = "", ""
+        # The exit status of a command; None for the console.
+        self.status = None
         self.sent, self.sent_late, self.consumers = set(), set(), []
 
     def __str__(self):
         moment = "at the question" if self.is_at_question else f"after {self.share:.0%}"
-        return f"--seed {self.seed}: {self.action} of {self.count} in a {self.kind} queue, {'asking' if self.asks else '--yes'}; {self.actor} {moment}"
+        return f"--seed {self.seed}: {self.action} of {self.count} in a {self.kind} queue on node {self.leader + 1}, {'asking' if self.asks else '--yes'}; {self.actor} {moment}"
 
     def prepare(self, place):
         place.declare("other", "classic")
-        place.declare("source", "classic" if self.kind == "classic" else "quorum", **{"delivery_limit": 0} if self.kind == "fragile" else {})
+        if self.kind == "fragile by policy":
+            place.policy("fragile", "^source$", {"delivery-limit": 0})
+        arguments = {"x-queue-type": "classic" if self.kind == "classic" else "quorum"}
+        if self.kind == "fragile by argument":
+            arguments["x-delivery-limit"] = 0
+        # A queue lives on the node through which it is declared.
+        with pika.BlockingConnection(pika.URLParameters(place.broker.uri(place.vhost, self.leader))) as connection:
+            connection.channel().queue_declare("source", durable=True, arguments=arguments)
         dead_letters = {"dead_letter_exchange": "", "dead_letter_routing_key": "source"} if self.action == "send back" else {}
         place.declare("target", "classic", **dead_letters)
         first_queue = "target" if self.action == "send back" else "source"
@@ -121,8 +138,18 @@ class Case:
             place.policy("ttl", "^target$", {"message-ttl": 1_000})
         elif self.actor == "cut":
             wire.cut()
+        elif self.actor in PAUSES:
+            self.pause(place.broker, stack)
         else:
             process.send_signal(self.draw.choice([signal.SIGINT, signal.SIGTERM, signal.SIGHUP]))
+
+    def pause(self, broker, stack):
+        followers = [node for node in range(len(broker.ports["amqp"])) if node != self.leader]
+        nodes = [self.leader] if self.actor == "pause the leader" else followers
+        broker.pause(nodes)
+        resumption = threading.Timer(self.draw.choice([0.4, 3, self.draw.uniform(0, MAX_PAUSE_SECONDS), MAX_PAUSE_SECONDS]), broker.resume, [nodes])
+        resumption.start()
+        stack.callback(resumption.join)
 
     def publish(self, place):
         confirmed = self.sent if self.is_at_question else self.sent_late
@@ -180,7 +207,7 @@ class Case:
         self.result = command.written[command.seen:].decode()
         if not self.asks:
             self.question = self.result
-        status = command.process.returncode
+        status = self.status = command.process.returncode
         assert status >= 0 or self.actor == "signal" and -status in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP), f"it ended with {status}"
 
     def run_console(self, place, wire, stack):
@@ -214,38 +241,56 @@ class Case:
             # A second question covers only the queues that are left, so the result can be "1 of 1".
             return re.search(r"(purge|delete): (2 of 2|1 of 1|stopped|.*failed|2 )", screen) and "esc stops it" not in screen
 
-        eventually(has_ended, "the end of the change", seconds=40)
+        eventually(has_ended, "the end of the change", seconds=120)
         if self.actor == "signal":
             console.status()
         self.result = log.read_text() if log.exists() else ""
 
     def remaining(self, place):
-        """The bodies in all queues, files and consumers."""
+        """The bodies in each queue and in the saved file, in their order, and the set of those in copies and with consumers."""
         if self.actor == "ttl":
             time.sleep(1.5)
-        bodies = [body.decode() for consumer in self.consumers for body in consumer.received]
         # The broker requeues what a closed connection held.
         eventually(lambda: len(place.api("GET", "vhosts", "/connections")) <= 1 or time.sleep(0.3), "the end of the connections")
         time.sleep(0.5)
-        for queue in place.api("GET", "queues", "?disable_stats=true"):
-            bodies += [body.decode() for _, _, body in place.take(queue["name"])]
-        files = [*place.folder.glob("warren/copies/*/*.jsonl"), *place.folder.glob("saved.jsonl")]
-        bodies += [json.loads(line)["body"] for file in files for line in file.read_text().splitlines()]
-        return {body.strip() for body in bodies}
+        names = [queue["name"] for queue in place.api("GET", "queues", "?disable_stats=true")]
+        lists = {name: [body.decode().strip() for _, _, body in place.take(name)] for name in names}
+        lists["file"] = saved_bodies(place.folder.glob("saved.jsonl"))
+        consumed = {body.decode().strip() for consumer in self.consumers for body in consumer.received}
+        return lists, consumed | set(saved_bodies(place.folder.glob("warren/copies/*/*.jsonl")))
 
-    def allowance(self):
-        """How many messages may be gone, and why."""
+    def admits(self, pattern):
+        """The number of messages that the result admits with these words. A command that admits any must have failed."""
+        return 0 if self.status == 0 else number(pattern, self.result)
+
+    def check_losses(self, kept):
+        # What is published after the last check is at risk only in a change that says so.
+        may_lose_late = self.action in DESTRUCTIVE or "at the last moment" in " ".join(self.question.replace("│", " ").split())
+        gone = (self.sent if may_lose_late else self.sent | self.sent_late) - kept
+        allowed, reason = 0, ""
         if self.action in DESTRUCTIVE:
             named = number(r"([\d,]+) ready (?:will be deleted|and)", self.question) + number(r"and ([\d,]+) unacked", self.question)
-            return int(named * TOLERATED_GROWTH), "named"
-        admitted = number(r"up to ([\d,]+) (?:more )?may have been (?:lost|dropped)", self.result)
-        if self.actor == "cut":
-            return min(admitted, MAX_LOST_BY_LINK), "lost by the link"
-        if self.actor == "ttl" and "expire" in self.question:
-            return self.count, "named"
-        if self.actor in ("limit", "ttl"):
-            return min(admitted, MAX_LOST_BY_LIMIT), "lost by the policy"
-        return 0, ""
+            allowed, reason = int(named * TOLERATED_GROWTH), "named"
+        elif self.actor == "cut" and self.kind in FRAGILE:
+            allowed, reason = min(1, self.admits(r"up to ([\d,]+) (?:more )?may have been lost")), "lost by the link"
+        assert len(gone) <= allowed, f"{len(gone)} are gone, such as {min(gone)}, but only {allowed} may be"
+        return reason if gone else "nothing lost"
+
+    def check_duplicates(self, lists):
+        bodies = [body for name, each in lists.items() for body in each if name != "file" or self.action == "take"]
+        duplicates = len(bodies) - len(set(bodies))
+        admitted = self.admits(r"up to ([\d,]+) may be duplicated")
+        assert duplicates <= admitted, f"{duplicates} are duplicated, but the result admits {admitted}"
+        return "duplicates admitted" if duplicates else "no duplicates"
+
+    def check_order(self, lists):
+        """A cut link leaves the order to the broker, and so does a consumer."""
+        if self.actor in ("subscribe", "cut") or re.search(REORDERED, " ".join(self.result.split())):
+            return "order not compared"
+        for name, bodies in lists.items():
+            places = [int(body.split()[1]) for body in dict.fromkeys(bodies) if not body.startswith("new")]
+            assert places == sorted(places), f"the order in {name} has changed: {places[:60]}"
+        return "order kept"
 
     def check(self, place):
         """Returns words for the statistics."""
@@ -256,32 +301,38 @@ class Case:
             place.configure(amqp=wire.uri)
             run = self.run_console if self.action in KEYS else self.run_command
             run(place, wire, stack)
-        # What is published after the last check is at risk only in a change that says so.
-        may_lose_late = self.action in DESTRUCTIVE or "at the last moment" in " ".join(self.question.replace("│", " ").split())
-        expected = self.sent if may_lose_late else self.sent | self.sent_late
-        gone = expected - self.remaining(place)
-        allowed, reason = self.allowance()
-        assert len(gone) <= allowed, f"{len(gone)} are gone, such as {min(gone)}, but only {allowed} may be"
-        return {self.actor, reason if gone else "nothing lost", *["asked again"] * ("Asking again" in self.question + self.result)}
+        lists, elsewhere = self.remaining(place)
+        findings = {self.check_losses(elsewhere.union(*lists.values())), self.check_duplicates(lists), self.check_order(lists)}
+        return {self.actor, *findings, *["asked again"] * ("Asking again" in self.question + self.result)}
 
 
-@pytest.mark.parametrize("product, release, cases", [
-    ("warren", "3.10", 8), *(pytest.param(*broker, 100, marks=pytest.mark.long) for broker in [("warren", "3.10"), ("rabbitmq", "4.3")])],
-    indirect=["release"])
-def test_every_message_that_is_gone_was_named_by_the_question_or_by_the_result(product, release, cases, request, binary, tmp_path, seed, pytestconfig):
-    broker = request.getfixturevalue(product)
+def saved_bodies(files):
+    return [json.loads(line)["body"].strip() for file in files for line in file.read_text().splitlines()]
 
-    def run(number):
-        case = Case(number)
-        (tmp_path / str(number)).mkdir()
-        with contextlib.closing(Place(broker, binary, tmp_path / str(number))) as place:
+
+@pytest.fixture
+def broker(request, new_rabbitmq):
+    if request.param == "three nodes of 4.3":
+        return new_rabbitmq("4.3", "--nodes", "3").start()
+    return request.getfixturevalue("warren" if request.param == "Warren" else "cluster")
+
+
+@pytest.mark.parametrize("broker, cases", [
+    ("Warren", 8), *(pytest.param(name, 100, marks=pytest.mark.long) for name in ["three nodes of Warren", "three nodes of 4.3"])], indirect=["broker"])
+def test_every_message_that_the_verb_did_not_name_is_still_there(broker, cases, binary, tmp_path, seed, pytestconfig):
+    def run(case):
+        (tmp_path / str(case.seed)).mkdir()
+        with contextlib.closing(Place(broker, binary, tmp_path / str(case.seed))) as place:
             try:
                 return case.check(place)
             except Exception as error:
                 return f"{case}\n{type(error).__name__}: {error}\nquestion: {' '.join(case.question.split())}\nresult: {case.result}\n"
 
+    drawn = [Case(number, len(broker.ports["amqp"])) for number in range(seed, seed + (pytestconfig.option.rounds or cases))]
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        results = list(pool.map(run, range(seed, seed + (pytestconfig.option.rounds or cases))))
+        results = list(pool.map(run, [case for case in drawn if case.actor not in PAUSES]))
+    # A pause would stop the other cases too.
+    results += [run(case) for case in drawn if case.actor in PAUSES]
     failures = [each for each in results if isinstance(each, str)]
     print(dict(collections.Counter(word for each in results if isinstance(each, set) for word in each)))
     assert not failures, f"{len(failures)} of {len(results)} cases failed:\n" + "\n".join(failures[:20])

@@ -45,6 +45,7 @@ package struct QueueCopy: Hashable, Sendable {
 
     /// - Throws: `diskFailed` if the file cannot be created, or cannot grow to this size.
     package func checkRoom(forBytes bytes: Int) throws(EndpointError) {
+        if let reason = DiskSpace.lackOfVolume(for: directory) { throw .diskFailed(reason: reason) }
         guard let reason = DiskSpace.obstacle(toWriting: path) ?? DiskSpace(at: path)?.shortage(forBytes: bytes) else {
             return
         }

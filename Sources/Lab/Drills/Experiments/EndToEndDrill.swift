@@ -16,7 +16,8 @@ struct EndToEndDrill {
         // If nodes cannot be crashed, add a check that is always skipped, so that the report shows what was not tested.
         guard bench.target.control == nil else { return }
         try await bench.check(
-            "The same holds when nodes crash.", did: "Crashed nodes at random.", needs: [.crashes], checkRandomCrashes)
+            "The same holds when nodes crash.", did: "Crashed nodes at random.", needs: [.crashes], isMain: true,
+            checkRandomCrashes)
     }
 
     /// Runs publishers and consumers against a quorum queue while crashing them, and nodes if possible. The claim holds

@@ -16,10 +16,10 @@ from terminal import Console
 
 def test_a_dialog_speaks_of_the_deletion_that_its_change_brings_along(new_warren, binary, tmp_path):
     """A connection takes its exclusive queue along, and the last binding its auto-delete exchange."""
-    def confirm(first_words, last_words, deleted):
+    def confirm(first_words, last_words, deleted, *ticks):
         screen = console.expect(first_words, last_words, "Cancel")
         assert re.search(r"(?<!auto-)delet|lost", screen[screen.index(first_words):screen.rindex("Cancel")]), screen
-        console.press("\t", "\r", "", "")
+        console.press(*ticks, "y", "", "")
         eventually(lambda: broker.http("GET", deleted)[0] == 404, f"the end of {deleted}")
 
     broker = new_warren().start()
@@ -36,7 +36,7 @@ def test_a_dialog_speaks_of_the_deletion_that_its_change_brings_along(new_warren
         console.press("4")
         console.expect("1 connection")
         console.press("x")
-        confirm("Close connection", "requeued", "queues/%2F/own")
+        confirm("Close connection", "requeued", "queues/%2F/own", " ")
         console.press("3")
         console.expect("events")
         console.press("/events\r", "\r")

@@ -8,13 +8,14 @@ import os
 import re
 import socket
 import ssl
+import subprocess
 import time
 
 import pika
 import pytest
 
 from amqp import HEADER as AMQP_HEADER
-from brokers import FREE_PORTS, authorization, eventually
+from brokers import FREE_PORTS, authorization, eventually, tethered
 from certificates import RSA
 from served import Served, read_to_end
 
@@ -351,3 +352,16 @@ def test_a_crashed_node_resets_its_clients_and_comes_back_on_its_ports(tls):
     assert tls.https("overview", node=1)[1]["node"] == "warren2@localhost"
     with tls.pika(node=1) as connection:
         assert next(connection.channel().consume("safe", inactivity_timeout=60))[2] == b"kept"
+
+
+@pytest.mark.parametrize("options, plain_host", [([], "127.0.0.1"), (["--plain-bind", "0.0.0.0"], "0.0.0.0")])
+def test_with_a_certificate_the_plain_ports_stay_on_loopback_unless_they_are_opened(tls, options, plain_host):
+    in_own_network = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+    if tls.run_in_folder(*in_own_network, "true").returncode != 0:
+        pytest.skip("this needs a network namespace, and ip")
+    serve = [tls.binary, "serve", "--ephemeral", *SERVER, "--bind", "0.0.0.0", "--user", "ops", "--password-file", "password", *options]
+    with subprocess.Popen(tethered(in_own_network + serve), cwd=tls.files.folder, stdout=subprocess.PIPE, text=True) as server:
+        ready = server.stdout.readline()
+        server.terminate()
+    hosts = dict(re.findall(r"(\S+)=([\d.]+):", ready))
+    assert hosts == {"amqp": plain_host, "http": plain_host, "amqp/ssl": "0.0.0.0", "https": "0.0.0.0"}
