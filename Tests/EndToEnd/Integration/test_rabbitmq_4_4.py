@@ -67,7 +67,7 @@ def import_definitions(place, *options, **definitions):
 def test_a_user_who_gets_a_tag_keeps_the_password(place):
     with Console(place.folder, place.binary, "--context", place.vhost) as console:
         console.expect("4.4.2")
-        console.press(":users\r", f"/{place.vhost}\r")
+        console.press(":users\r", f"/{place.vhost} !guest\r")
         console.expect("management")
         console.press("e")
         console.expect("tags")

@@ -51,7 +51,8 @@ class Pause(Tap):
 def test_a_purge_of_no_messages_asks_again_although_the_late_leader_seems_to_have_none(place):
     place.wait_for_statistics("slow", 0)
     with Pause(place.broker, LEADER, 0.4, QUEUE_DECLARE) as pause:
-        with Console(place.folder, place.binary, "queues", "purge", "slow", "--context", place.vhost, "--amqp", pause.uri) as purge:
+        place.configure(amqp=pause.uri)
+        with Console(place.folder, place.binary, "queues", "purge", "slow", "--context", place.vhost) as purge:
             purge.read_until("[y/N]")
             place.publish("slow", 2_000)
             pause.is_armed = True
