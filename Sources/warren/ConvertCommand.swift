@@ -16,7 +16,7 @@ extension MessagesCommand {
             usage: "warren messages convert [<options>] <address> <queue> ...",
             discussion: """
                 Stop the publishers and consumers of the queues first. If the command is interrupted, run it again: it finishes \
-                the conversion or rolls it back. Exits with 1 if a queue was not converted.
+                the conversion or rolls it back. Exits with 1 if a queue was not converted, or may have duplicates.
                 """)
         static let helpPage = HelpPage(
             examples: ["warren messages convert localhost orders --dry-run": "print the plan"],

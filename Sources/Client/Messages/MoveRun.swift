@@ -85,6 +85,9 @@ final class MoveRun: @unchecked Sendable {
     private var lastSeen: (activityAt: NIODeadline, bytes: Int)?
     /// When a message last arrived, or was confirmed or refused.
     private var lastActivityAt = NIODeadline.now()
+    /// The longest time for which the brokers owed an answer or a delivery.
+    private var longestSilence = TimeAmount.zero
+    private var confirmAwaitedSince: NIODeadline?
     /// Why the first postponed delivery does not fit into the target; nil if no delivery is waiting for room.
     private var shortage: TargetRoom.Shortage?
     private var isMeasuring = false
@@ -401,6 +404,7 @@ final class MoveRun: @unchecked Sendable {
     private func applyAnswer(_ number: UInt64, multiple: Bool, isAck: Bool) {
         guard !isFinished else { return }
         lastActivityAt = .now()
+        confirmAwaitedSince = nil
         acknowledge(ledger.recordConfirm(number, multiple: multiple, isAck: isAck))
         if ledger.unanswered == 0 { trial.recordAnswers() }
         if ledger.isRefused { end(because: "the target rejects messages; it may be full") }
@@ -763,6 +767,9 @@ final class MoveRun: @unchecked Sendable {
             tally.copiedOffsets = Set(ledger.copied.compactMap { order.listed[Int($0) - 1].offset })
         }
         source.finish(&tally)
+        if order.replacesOriginals, router.plan.source?.mayIgnoreAcks(afterSilence: Duration(longestSilence)) == true {
+            tally.unsure = max(tally.unsure, tally.moved)
+        }
         // The same restore would stop in the same way.
         if router.missingFields.selectsBlindly { tally.nextLine = nil }
         return tally
@@ -829,11 +836,13 @@ final class MoveRun: @unchecked Sendable {
         measureTarget()
         watchTarget()
         noteProgress()
+        measureSilence()
         if let heldSince, let queue, .now - heldSince > queue.holdTime {
             end(because: "it has stopped before the broker's consumer timeout would requeue the messages that stay")
         }
 
         let awaitsTarget = ledger.unanswered > 0 || isCheckingPermissions
+
         if wantsMore, awaitsTarget, shouldGiveUpOnConfirms {
             end(because: "nothing was confirmed for \(Self.confirmPatience.nanoseconds / 1_000_000_000) s")
         }
@@ -848,6 +857,14 @@ final class MoveRun: @unchecked Sendable {
         guard tally != reported else { return }
         reported = tally
         report(tally)
+    }
+
+    /// Deliveries that are still on their way can hide a silence, so the wait for a confirm counts on its own.
+    private func measureSilence() {
+        if ledger.unanswered > 0 { confirmAwaitedSince = confirmAwaitedSince ?? .now() }
+        let awaitsSource = !isTaking || acceptsMoreMessages
+        guard let start = confirmAwaitedSince ?? (awaitsSource ? lastActivityAt : nil) else { return }
+        longestSilence = max(longestSilence, .now() - start)
     }
 
     private func noteProgress() {

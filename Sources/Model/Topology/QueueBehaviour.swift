@@ -120,6 +120,13 @@ package struct QueueBehaviour: Sendable {
 
     /// Whether a channel may hold back acks and requeues for this queue, and discard them when it is closed.
     package var holdsBackSettlements: Bool { isQuorum && broker.anyHas(.holdsBackSettlements) }
+    /// Whether acks may have been ignored after the broker was silent for so long.
+    package func mayIgnoreAcks(afterSilence silence: Duration) -> Bool {
+        let isReplicated = (queue.members?.count ?? 1) > 1
+        return isReplicated && broker.anyHas(.requeuesForSilentNode) && silence >= Self.silenceOfLostNode
+    }
+    /// Less than the three seconds of that trait, because a silence is not measured from its start.
+    private static let silenceOfLostNode: Duration = .seconds(2)
     /// Whether the broker closes a connection on which too many bytes of `basic.get` replies wait.
     package var limitsPendingGets: Bool { broker.anyHas(.limitsPendingGets) }
     package var hasSingleActiveConsumer: Bool { rules["single-active-consumer"] == true }

@@ -19,11 +19,19 @@ class Place:
         assert broker.api("PUT", f"vhosts/{self.vhost}", {})[0] < 300
         assert broker.api("PUT", f"permissions/{self.vhost}/guest", dict.fromkeys(["configure", "write", "read"], ".*"))[0] < 300
         self.uri = broker.uri(self.vhost)
-        self.connection = pika.BlockingConnection(pika.URLParameters(f"{self.uri}?heartbeat=0&socket_timeout=60&stack_timeout=60"))
-        self.channel = self.connection.channel()
+        self.connect()
         self.environment = {"XDG_CONFIG_HOME": folder, "XDG_STATE_HOME": folder}
         (folder / "warren").mkdir(exist_ok=True)
         self.configure(url=broker.url(), vhost=self.vhost)
+
+    def connect(self):
+        self.connection = pika.BlockingConnection(pika.URLParameters(f"{self.uri}?heartbeat=0&socket_timeout=60&stack_timeout=60"))
+        self.channel = self.connection.channel()
+
+    def reconnect(self):
+        with contextlib.suppress(pika.exceptions.AMQPError):
+            self.connection.close()
+        self.connect()
 
     def configure(self, **settings):
         """Changes the context, which has the name of the vhost."""

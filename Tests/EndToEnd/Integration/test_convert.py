@@ -293,7 +293,7 @@ def test_a_publisher_that_starts_midway_loses_nothing_that_was_confirmed(shop):
     result = shop.convert("jobs")
     has_ended.set()
     publisher.join()
-    assert result.returncode == 0 and "arrived meanwhile and may be duplicated or out of order" in result.stdout, result
+    assert result.returncode == 1 and "arrived meanwhile and may be duplicated or out of order" in result.stdout, result
     taken = shop.take("jobs")
     assert len(confirmed) > 100 and set(confirmed) <= set(taken) and [one for one in taken if one[0] != "jobs.late"] == sent
     print(f"{len(confirmed)} confirmed during the conversion, none lost, {len(taken) - len(set(taken))} duplicated")

@@ -147,6 +147,8 @@ class Case:
         followers = [node for node in range(len(broker.ports["amqp"])) if node != self.leader]
         nodes = [self.leader] if self.actor == "pause the leader" else followers
         broker.pause(nodes)
+        # A node needs a moment to find the others again.
+        stack.callback(time.sleep, 2)
         resumption = threading.Timer(self.draw.choice([0.4, 3, self.draw.uniform(0, MAX_PAUSE_SECONDS), MAX_PAUSE_SECONDS]), broker.resume, [nodes])
         resumption.start()
         stack.callback(resumption.join)
@@ -239,7 +241,8 @@ class Case:
                 console.press("", "y" if self.confirm(question) else ESC, wait=1.2)
                 return not self.agrees_again
             # A second question covers only the queues that are left, so the result can be "1 of 1".
-            return re.search(r"(purge|delete): (2 of 2|1 of 1|stopped|.*failed|2 )", screen) and "esc stops it" not in screen
+            # The news of a paused node can replace the result.
+            return re.search(r"(purge|delete): (2 of 2|1 of 1|stopped|.*failed|2 )|paused: press", screen) and "esc stops it" not in screen
 
         eventually(has_ended, "the end of the change", seconds=120)
         if self.actor == "signal":
@@ -250,6 +253,9 @@ class Case:
         """The bodies in each queue and in the saved file, in their order, and the set of those in copies and with consumers."""
         if self.actor == "ttl":
             time.sleep(1.5)
+        if self.actor in PAUSES:
+            # A node of Warren closes its connections after a long pause.
+            place.reconnect()
         # The broker requeues what a closed connection held.
         eventually(lambda: len(place.api("GET", "vhosts", "/connections")) <= 1 or time.sleep(0.3), "the end of the connections")
         time.sleep(0.5)
@@ -289,7 +295,9 @@ class Case:
             return "order not compared"
         for name, bodies in lists.items():
             places = [int(body.split()[1]) for body in dict.fromkeys(bodies) if not body.startswith("new")]
-            assert places == sorted(places), f"the order in {name} has changed: {places[:60]}"
+            # Where the messages that Warren has held return to is up to the broker.
+            jumps = [pair for pair in zip(places, places[1:]) if pair[0] > pair[1]]
+            assert len(jumps) <= (name == "source"), f"the order in {name} has changed: {jumps[:20]}"
         return "order kept"
 
     def check(self, place):

@@ -376,10 +376,13 @@ package struct Conversion {
         if isWayBack { result.moved += tally.moved }
         result.atRisk += tally.atRisk
         result.moveCaveats.add(tally.caveats)
-        // The result reports the caveats, so leave them out of the error text below.
+        result.unsure += tally.unsure
+        let isComplete = tally.isComplete
+        // The result reports these, so leave them out of the error text below.
         tally.caveats = MoveCaveats()
+        tally.unsure = 0
         guard !Task.isCancelled else { throw .cancelled }
-        guard tally.isComplete else { throw .conversion(tally.summary(for: order)) }
+        guard isComplete else { throw .conversion(tally.summary(for: order)) }
         return tally.moved
     }
 

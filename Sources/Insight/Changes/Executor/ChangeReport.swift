@@ -51,7 +51,7 @@ extension ChangeOrder {
         case .returned(_, let atRisk, let outcome): atRisk == nil && outcome.clauses.isEmpty ? .success : .warning
         case .published(let isRouted): isRouted ? .success : .failure
         case .moved(let tally, _): rating(of: tally)
-        case .converted(let conversion) where conversion.problem != nil: .failure
+        case .converted(let conversion) where conversion.hasFailed: .failure
         case .converted(let conversion): conversion.caveats.isEmpty ? .success : .warning
         }
     }

@@ -100,6 +100,10 @@ extension BrokerTrait {
     /// - Source: findings/close-discards-nacks.sh
     package static let holdsBackSettlements = BrokerTrait(rabbitMQ: .all)
 
+    /// When a node is silent for three seconds, the others requeue what its clients hold, and ignore their later acks.
+    /// - Source: docs/broker/clusters.md
+    package static let requeuesForSilentNode = BrokerTrait(warren: .all)
+
     /// Every quorum queue delivers by priority.
     /// - Source: RabbitMQ, "Quorum Queues"
     package static let quorumPriorities = BrokerTrait(rabbitMQ: .since(4, 0))

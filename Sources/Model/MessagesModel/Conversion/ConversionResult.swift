@@ -22,6 +22,8 @@ package struct ConversionResult: Hashable, Sendable {
     package var moved = 0
     /// The messages that were published during this run.
     package var late = 0
+    /// The messages that a failed move of this run may have left in both queues.
+    package var unsure = 0
     /// Whether an earlier run was interrupted.
     package var wasResumed = false
     package var moveCaveats = MoveCaveats()
@@ -42,10 +44,14 @@ package struct ConversionResult: Hashable, Sendable {
         }
     }
 
+    /// Whether this run has not converted the queue, or may have duplicated messages.
+    package var hasFailed: Bool { problem != nil || late > 0 || unsure > 0 }
+
     /// Warnings for the user about messages that may have been duplicated, reordered, changed or dropped.
     package var caveats: [String] {
         [
             late > 0 ? "\(late.counting("message")) arrived meanwhile and may be duplicated or out of order" : nil,
+            unsure > 0 ? "up to \(unsure.grouped) may be duplicated" : nil,
             wasResumed ? "\(Self.duplicates), and those published since the first one may be out of order" : nil,
         ].compactMap { $0 } + moveCaveats.clauses + atRisk.map(\.clause)
     }
