@@ -243,6 +243,7 @@ def run_tests(checkout, *mode, pytest_script="", download_status=0, skipped_test
     checkout.write_program("Tests/Tools/pytest", pytest_script)
     checkout.write_program("Tests/Tools/build", "")
     checkout.write_program("Tests/Tools/headers.py", "")
+    checkout.write_program("Tests/Tools/lint", "")
     checkout.write_program("Tests/Tools/prepare", '[ "$1" != python ] || echo python')
     checkout.write_program("bin/python", f'case $3 in 4.3) exit {download_status} ;; [34].*) ;; *) "{sys.executable}" "$@" ;; esac')
     done = checkout.run("Tests/run", *mode)
