@@ -119,7 +119,8 @@ final class MoveRun: @unchecked Sendable {
     private var undecided: [(delivery: KeptDelivery, message: ReadMessage)] = []
     private var undecidedBytes = 0
     private var trial = BodyTrial()
-    private var recent = RecentMessages()
+    /// Nil unless the move removes messages that a new limit at its target could drop, and may keep a copy.
+    private var recent: RecentMessages?
     /// See ``MoveTally/oversized``.
     private var oversized: [String] = []
     /// The number of dead letters that were sent back to each origin queue.
@@ -144,6 +145,7 @@ final class MoveRun: @unchecked Sendable {
         self.safety = safety
         self.clock = clock
         pace = order.rate.map(Pace.init)
+        if order.replacesOriginals, order.safetyCopies != nil, publishing != nil { recent = RecentMessages() }
 
         router = MoveRouter(plan)
         notableTexts = plan.readsAllProperties ? nil : plan.notableTexts.map { Array($0.utf8) }
@@ -324,7 +326,7 @@ final class MoveRun: @unchecked Sendable {
         if let length, let limit = stricter.safeLength { isKnownSafe = !length.hasConsumers && length.ready < limit }
         let hasMovedAll = tally.moved >= order.count
         if isKnownSafe, hasMovedAll { return }
-        if !isKnownSafe { safety.addMoved(await onLoop { [self] in recent.deliveries }) }
+        if !isKnownSafe { safety.addMoved(await onLoop { [self] in recent?.deliveries ?? [] }) }
         let consequence =
             isKnownSafe ? "so it was stopped" : "and up to \(uncovered.grouped) may have been dropped there since"
         let clause = "\(stricter.queue) got \(stricter.novelty) during the move, \(consequence)"
@@ -698,7 +700,7 @@ final class MoveRun: @unchecked Sendable {
             target.put(placement, properties: properties.bytes, body: body, for: self)
         }
         publishing?.watch.recordPublish(bytes: delivery.message.header.count + delivery.body.count)
-        if order.replacesOriginals, order.safetyCopies != nil, publishing != nil { recent.append(delivery) }
+        recent?.append(delivery)
         pace?.recordMessage(at: .now())
         if let body = order.body { body.withUnsafeBytes(put) } else { put(delivery.body) }
     }

@@ -38,6 +38,7 @@ final class SourceQueue: Sendable {
     let safety: SafetyCopy
     let lift: LimitLift
     let holdTime: Duration
+    private let guardsDeliveryLimit: Bool
     private let mover: MessageMover
     private let endpoint: any Inspecting
     private let state = Mutex(State())
@@ -55,6 +56,7 @@ final class SourceQueue: Sendable {
         self.mover = mover
         self.endpoint = endpoint
         holdTime = behaviour.holdTime
+        guardsDeliveryLimit = plan.guardsDeliveryLimit
         channel = try await connection.openChannel()
         start = try await channel.count(plan.order.from.name)
         unacked = UnackedDeliveries(from: behaviour, on: channel, start: start)
@@ -71,7 +73,7 @@ final class SourceQueue: Sendable {
     func record(_ delivery: ClientChannel.Delivery, _ message: ReadMessage, isHeld: Bool) {
         unacked.record(delivery.tag)
         safety.add(delivery, whenReturned: plan.losses(returning: message, isHeld: isHeld))
-        guard plan.guardsDeliveryLimit else { return }
+        guard guardsDeliveryLimit else { return }
         let hazards = plan.limitHazards(of: message)
         state.withLock { state in
             if case .lifted = state.limit { return }

@@ -118,10 +118,16 @@ package struct MoveRouter: Sendable {
     package private(set) var missingFields: MissingFields
     private var cachedDecisions: [Address: Decision] = [:]
     private var missingPermissions: Set<WritePermission> = []
+    /// Whether the fields of other protocols must be kept. A copy or a restore loses none, because the original remains.
+    private let mustKeepFields: Bool
+    /// A conversion has checked each message on its way to the temporary queue, which must end up empty.
+    private let acceptsLostRoutes: Bool
 
     /// Creates a router. Use one for each move, because it caches its decisions.
     package init(_ plan: MovePlan) {
         self.plan = plan
+        mustKeepFields = plan.order.replacesOriginals && !plan.order.accepted.contains(.lostFields)
+        acceptsLostRoutes = plan.order.accepted.contains(.lostRoutes) || plan.order.conversionLeg == .back
         missingFields = MissingFields(of: plan.order.isSelectionChecked ? MessageSelection() : plan.order.selection)
     }
 
@@ -164,8 +170,10 @@ package struct MoveRouter: Sendable {
     /// messages with the same address get the same route.
     private mutating func route(_ message: ReadMessage) -> Decision {
         let order = plan.order
-        missingFields.look(at: message)
-        guard order.selection.matches(message) else { return .stays(.unselected) }
+        if !order.selection.isEmpty {
+            missingFields.look(at: message)
+            guard order.selection.matches(message) else { return .stays(.unselected) }
+        }
         if losesFields(message) { return .stays(.otherProtocol) }
         guard let topology = plan.target else {
             // The order publishes nothing (it saves or deletes), so there is no route to find.
@@ -193,16 +201,8 @@ package struct MoveRouter: Sendable {
         return decision
     }
 
-    /// Whether moving the message would lose fields of another protocol, and the user has not accepted that. A copy or a
-    /// restore loses nothing, because the original remains.
     private func losesFields(_ message: ReadMessage) -> Bool {
-        guard plan.order.replacesOriginals, !plan.order.accepted.contains(.lostFields) else { return false }
-        return !plan.protocols.evident.isEmpty || OtherProtocol(of: message) != nil
-    }
-
-    /// A conversion has checked each message on its way to the temporary queue, which must end up empty.
-    private var acceptsLostRoutes: Bool {
-        plan.order.accepted.contains(.lostRoutes) || plan.order.conversionLeg == .back
+        mustKeepFields && (!plan.protocols.evident.isEmpty || OtherProtocol(of: message) != nil)
     }
 
     /// Routes a message according to the order's target: a conversion's temporary queue, an exchange, a named queue, or

@@ -44,6 +44,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
     /// Detects the protocol that a message was published with from its ``markers``. Most converted messages have no
     /// marker, and give nil.
     init?(of message: ReadMessage) {
+        guard message.properties.headers != nil || message.properties.type != nil else { return nil }
         // Any client may schedule a message, so that header is no marker.
         let headers = message.properties.headers?.pairs.map(\.name).filter { $0 != ReadMessage.deliveryTimeHeader }
         let names = (headers ?? []) + [message.properties.type ?? ""]
