@@ -68,6 +68,29 @@ extension SideEffectFinder {
         let newShovel = Forwarders(parameters: [parameter]).shovels.first
         if let newSource = newShovel?.source, newSource.isQueue, newSource != oldShovels.first?.source {
             warn(.shovelDrains(source: newSource.title), of: id.name)
+            if let newShovel { startedShovels.append(newShovel) }
+        }
+    }
+
+    /// Follows the messages that each new shovel takes from a queue of this broker to its destination.
+    mutating func followStartedShovels() throws(Part) {
+        for shovel in startedShovels {
+            guard let source = shovel.source, source.isLocal, let target = shovel.destination, target.isLocal,
+                let queue = try topology.queueWithStatistics(source.id), queue.type != .stream
+            else { continue }
+            let count = queue.messagesReady
+            if count == 0 { continue }
+            // A shovel declares a missing queue, and stalls at a missing exchange.
+            let exchange = target.isQueue ? ObjectID(vhost: target.id.vhost, name: "") : target.id
+            let key = target.isQueue ? target.id.name : target.key
+            if !target.isQueue, try dropsAllMessages(exchange, key: key) {
+                warn(.shovelDrops(target: "\(target.title), which routes to no queue"), of: shovel.id.name)
+            }
+            if let count {
+                publish(count, to: exchange, key: key)
+            } else {
+                effects.notChecked.insert("whether the messages of \(queue.name) fit into \(target.title)")
+            }
         }
     }
 

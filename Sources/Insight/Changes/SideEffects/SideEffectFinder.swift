@@ -33,6 +33,8 @@ struct SideEffectFinder {
     /// all changes are known.
     var closedConnections: [ConnectionInfo] = []
     private var convertedQueues: [QueueID] = []
+    /// The shovels that begin to empty a queue. They are followed once all declarations are known.
+    var startedShovels: [Forwarder] = []
     /// The queues that get back the messages that the closed connections have not acknowledged.
     private(set) var requeuingQueues: [QueueID] = []
     /// The new ready counts and the new rules of the queues that the changes affect.
@@ -53,6 +55,7 @@ struct SideEffectFinder {
         if !convertedQueues.isEmpty { try convert(convertedQueues) }
         try close(closedConnections)
         try applyPolicies()
+        try followStartedShovels()
         try deliverBatches()
         // All deletions are known now, so look for whatever still depends on the deleted objects.
         try findSendersToDeletedExchanges()
@@ -84,7 +87,7 @@ struct SideEffectFinder {
             try remove(bindingsOfExchange)
         case .bind(let binding): edits.newBindings.append(binding)
         case .unbind(let binding): try unbind(binding)
-        case .publish(let exchange, let key): batches.append(Batch(exchange: exchange, key: key, count: 1))
+        case .publish(let exchange, let key): publish(1, to: exchange, key: key)
         case .move(let order, let target): moves.append((order, target))
         case .tail(let order): if order.takesUnroutable { warn(.unroutableTaken, of: order.exchange.name) }
         case .setPolicy(let policy): edits.policies[.init(id: policy.id, isOperator: policy.isOperator)] = policy
@@ -566,11 +569,37 @@ struct SideEffectFinder {
 
     // MARK: Messages
 
-    /// The rules that a queue has after the changes; nil if it does not exist yet.
+    /// Adds messages for ``deliverBatches()`` to route. A nil `key` stands for any routing key.
+    mutating func publish(_ count: Int, to exchange: ObjectID, key: String?) {
+        batches.append(Batch(exchange: exchange, key: key, count: count))
+    }
+
+    /// Whether an exchange exists after the changes, and routes to no queue.
+    func dropsAllMessages(_ exchange: ObjectID, key: String?) throws(Part) -> Bool {
+        guard try routingExchange(exchange) != nil else { return false }
+        return try targets(of: Batch(exchange: exchange, key: key, count: 1)).isEmpty
+    }
+
+    /// A queue that the changes declare, as yet empty, with the policies that it will have.
+    private func newQueue(_ id: QueueID) throws(Part) -> QueueInfo? {
+        guard var queue = edits.newQueues[id] else { return nil }
+        queue.messagesReady = 0
+        let policies = edits.applied(to: try topology.policies(in: id.vhost), in: id.vhost)
+        return PolicyIndex(policies, on: try topology.broker()).applied(to: queue)
+    }
+
+    private func countedQueue(_ id: QueueID) throws(Part) -> QueueInfo? {
+        if let queue = try topology.queueWithStatistics(id) { return queue }
+        return try newQueue(id)
+    }
+
+    /// The rules that a queue has after the changes; nil if it does not exist then.
     private func rules(of id: QueueID) throws(Part) -> QueueRules? {
         if let rules = newRules[id] { return rules }
         let broker = try topology.broker().traits
-        return try topology.settings(of: id).map { QueueRules($0, on: broker) }
+        var queue = try topology.settings(of: id)
+        if queue == nil { queue = try newQueue(id) }
+        return queue.map { QueueRules($0, on: broker) }
     }
 
     /// Adds `count` ready messages to a queue that drops its oldest messages when full. Records the overflow, and
@@ -641,7 +670,7 @@ struct SideEffectFinder {
     /// consists of dead letters, records how many of them the queue accepts and refuses.
     private mutating func deliver(_ batch: Batch, to id: QueueID, isExact: Bool) throws(Part) {
         var refusedCount = 0
-        if let rules = try rules(of: id), rules.limitsLength, let queue = try topology.queueWithStatistics(id) {
+        if let rules = try rules(of: id), rules.limitsLength, let queue = try countedQueue(id) {
             if rules.refusesWhenFull {
                 let total = [readyCounts[id] ?? queue.messagesReady ?? 0, batch.count].saturatedSum
                 refusedCount = min(batch.count, rules.excess(of: total, in: queue))

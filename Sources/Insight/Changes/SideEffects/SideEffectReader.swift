@@ -179,7 +179,9 @@ struct SideEffectReader {
             if otherVhost == nil, case .queue(let name) = order.target {
                 _ = try await endpoint.listedQueue(QueueID(vhost: order.from.vhost, name: name), withStatistics: false)
             }
-            effects.add(try await MovePlan.read(order, at: endpoint, to: otherVhost))
+            var plan = try await MovePlan.read(order, at: endpoint, to: otherVhost)
+            if order.publishes { await plan.readCounts(at: endpoint, to: otherVhost) }
+            effects.add(plan)
         }
     }
 
@@ -210,10 +212,26 @@ struct SideEffectReader {
             let isOfNewQueue = finding.subject.kind == .queue && edits.newQueues[finding.subject.id] != nil
             if isOfNewQueue, finding.severity < .critical {
                 effects.expectedFindings.append(finding)
+            } else if let harm = try await lostRoute(finding, after: edits, on: broker) {
+                effects.planHarms.append(harm)
             } else {
                 effects.findings.append(finding)
             }
         }
+    }
+
+    /// The harm of a finding by which a deletion leaves the messages that a queue has now without a dead-letter queue.
+    private mutating func lostRoute(_ finding: Finding, after edits: TopologyEdits, on broker: EndpointCapabilities)
+        async throws(EndpointError) -> Harm?
+    {
+        let deletesRoutes = !edits.deletedQueues.isEmpty || !edits.removedBindings.isEmpty
+        guard finding.rule == .deadLetterUnroutable, deletesRoutes else { return nil }
+        let queue = try await answer { topology throws(TopologyExcerpt.Part) in
+            try topology.queueWithStatistics(finding.subject.id)
+        }
+        guard let queue, queue.messages != 0, !QueueRules(queue, on: broker.traits).keepsDeadLetters else { return nil }
+        let headline = "The dead letters of \(queue.name) will reach no queue."
+        return Harm(.lostRoutes, to: [queue.name], "\(headline) \(finding.loss)", headline: headline)
     }
 
     /// Warns about policies that would make a dead-letter queue drop messages, if that queue is new or gets the dead
