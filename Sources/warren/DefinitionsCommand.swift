@@ -101,7 +101,8 @@ struct DefinitionsCommand: Subcommand {
                 var comparison = try await source.request(file: file, vhost: target.vhost).compare(with: endpoint)
                 Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
                 if dryRun {
-                    let omission = comparison.sentCount > 0 ? try await plan(comparison, by: changes).omission : nil
+                    let omission =
+                        comparison.sentCount > 0 ? try await plan(comparison, by: changes, at: endpoint).omission : nil
                     Main.warn("this was a dry run, so nothing was changed")
                     if let omission { throw omission }
                     if comparison.blockedCount > 0 {
@@ -110,7 +111,7 @@ struct DefinitionsCommand: Subcommand {
                     return
                 }
                 if comparison.sentCount > 0 {
-                    let (plan, omission) = try await plan(comparison, by: changes)
+                    let (plan, omission) = try await plan(comparison, by: changes, at: endpoint)
                     guard case .compared(let newComparison) = try await send(plan, by: changes) else {
                         if let omission { throw omission }
                         if comparison.loginWarning != nil { return print("Imported.") }
@@ -126,15 +127,21 @@ struct DefinitionsCommand: Subcommand {
             }
         }
 
-        /// Plans an import, and prints its warnings.
-        private func plan(_ comparison: DefinitionsComparison, by changes: ShellChanges) async throws
+        /// Plans an import, and prints the warnings about what it will do.
+        /// - Throws: If all of it is left out.
+        private func plan(_ comparison: DefinitionsComparison, by changes: ShellChanges, at endpoint: RemoteEndpoint)
+            async throws
             -> (plan: ShellChanges.Plan, omission: Failure?)
         {
             if let warning = comparison.loginWarning { Main.warn(warning) }
             let plan = try await changes.plan([.importDefinitions(comparison, isFiltered: false)])[0]
-            let refused = changes.acceptance.omissions(in: plan.radius.harms).map(\.sentence)
-            for sentence in plan.radius.effects.sentences where !refused.contains(sentence) { Main.warn(sentence) }
-            return (plan, changes.acceptable([plan]).failure)
+            let omissions = changes.acceptance.omissions(in: plan.radius.harms)
+            let failure = changes.acceptable([plan]).failure
+            var effects: SideEffects? = plan.radius.effects
+            if !omissions.isEmpty { effects = try await plan.order.effects(omitting: omissions, at: endpoint) }
+            guard let effects else { throw Failure("nothing was imported", .no) }
+            effects.sentences.forEach(Main.warn)
+            return (plan, failure)
         }
 
         /// Sends an import if `--yes` was given.

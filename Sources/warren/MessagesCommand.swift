@@ -305,11 +305,17 @@ struct MessagesCommand: Subcommand {
                 let readsFirst = order.target == .origin && canConfirm && order.rate == nil && !consent.dryRun
                 if order.target == .origin, !readsFirst { order.isReviewed = false }
                 if consent.dryRun {
-                    let plan = try await changes.mover.plan(order, at: endpoint, to: destination)
-                    Main.standardOutput(description(of: plan, heading: heading).map(\.visible).joined(separator: "\n"))
+                    let plan = try await changes.mover.countedPlan(order, at: endpoint, to: destination)
+                    let offers = MoveNotice(plan).harms.filter {
+                        $0.alternative == .precaution && !changes.acceptance.covers($0)
+                    }
+                    let lines =
+                        description(of: plan, heading: heading) + offers.map { "To accept that, add \($0.option)" }
+                    Main.standardOutput(lines.map(\.visible).joined(separator: "\n"))
                     let omission = changes.acceptable([(.move(order), BlastRadius(plan))]).failure
                     Main.warn("this was a dry run, so nothing was changed")
                     if let omission { throw omission }
+                    if plan.overfillsTarget { throw Failure("not all messages would be moved", .no) }
                     return
                 }
 
@@ -339,7 +345,10 @@ struct MessagesCommand: Subcommand {
             to destination: MessageMover.Destination?, heading: String
         ) async throws -> MoveTally {
             let mover = changes.mover
-            let plan = try await mover.plan(order, at: endpoint, to: destination)
+            let plan =
+                yes
+                ? try await mover.plan(order, at: endpoint, to: destination)
+                : try await mover.countedPlan(order, at: endpoint, to: destination)
             if order.target == .origin, let refusal = try await refusal(of: plan, changes, at: endpoint) {
                 return refusal
             }
@@ -359,7 +368,8 @@ struct MessagesCommand: Subcommand {
             if tally.atRisk.contains(where: \.wereReturned) { throw Failure("messages may have been dropped", .no) }
             let reachedCountForCertain = tally.moved >= order.count && tally.unsure == 0 && !tally.returning.isUnproven
             guard tally.isComplete || reachedCountForCertain else {
-                throw Failure("not all messages were moved", tally.failureStatus)
+                let verb = if case .file = order.target { "saved" } else { "moved" }
+                throw Failure("not all messages were \(verb)", tally.failureStatus)
             }
         }
 

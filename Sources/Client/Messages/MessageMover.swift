@@ -138,6 +138,15 @@ package final class MessageMover: MessageMoving {
         try await MovePlan.read(order, at: endpoint, to: other?.place)
     }
 
+    /// Like ``plan(_:at:to:)``, with the counts that a user is shown before deciding.
+    package func countedPlan(
+        _ order: MoveOrder, at endpoint: any Inspecting, to other: Destination?
+    ) async throws(EndpointError) -> MovePlan {
+        var plan = try await plan(order, at: endpoint, to: other)
+        await plan.readCounts(at: endpoint, to: other?.place)
+        return plan
+    }
+
     /// Opens the connections that a plan needs, carries out the move, and closes the connections again.
     ///
     /// - Parameters:

@@ -62,10 +62,14 @@ package struct Harm: Hashable, Sendable {
 }
 
 extension AcceptedRisk.Kind {
-    /// The option that accepts this risk. It names the queue if there is only one, whose name needs no quotes.
+    /// More names than this would make the options too long to read.
+    private static let maxNamesInOptions = 5
+
+    /// The options that accept this risk: one for each name, unless they are many or need quotes.
     package func option(for names: [String]) -> String {
-        let isPlainName = names.count == 1 && names[0].wholeMatch(of: /[A-Za-z0-9._:@-]+/) != nil
-        return "--accept " + rawValue + (isPlainName ? "=" + names[0] : "")
+        let arePlain = names.allSatisfy { $0.wholeMatch(of: /[A-Za-z0-9._:@-]+/) != nil }
+        guard arePlain, (1...Self.maxNamesInOptions).contains(names.count) else { return "--accept " + rawValue }
+        return names.map { "--accept \(rawValue)=\($0)" }.joined(separator: " ")
     }
 }
 

@@ -127,7 +127,8 @@ package struct MoveNotice: Hashable, Sendable {
             "Warren cannot lift the delivery limit of \(limit.grouped), because \(obstacle). So it stops at the first "
             + "message that has reached it. If it reads on, a broken link can lose up to \(MoveOrder.maxUnsaved) messages."
         // With a limit of 0, the first message has reached it.
-        let stopsForCertain = limit == 0 && min(plan.order.count, source.queue.messagesReady ?? .max) > 1
+        let stopsForCertain =
+            limit == 0 && min(plan.order.count, plan.readyCount ?? source.queue.messagesReady ?? .max) > 1
         harms.append(
             Harm(
                 .lostMessages, to: [source.queue.name], sentence, headline: headline,
@@ -343,6 +344,9 @@ package struct MoveNotice: Hashable, Sendable {
     private mutating func describeTargetQueue(_ queue: QueueBehaviour, _ plan: MovePlan) {
         recordDroppingTargets(of: [queue], plan)
         warn(of: queue.losses().map { (queue.queue.name, $0) }, plan.order)
+        if plan.overfillsTarget, let room = plan.roomAtTarget {
+            warnings.append("\(queue.queue.name) has room for at most \(room.grouped) more, so the rest will stay.")
+        }
         let hasOwnExchange = !plan.ownExchanges.isEmpty
         if !hasOwnExchange, plan.target?.hashesAllKeysOfDeadLetters(of: queue) == true {
             warnings.append(
@@ -448,9 +452,11 @@ extension Hazard {
 extension MovePlan {
     /// How many messages an order takes that has not read them yet, such as "up to 300 messages".
     fileprivate var countToMove: String {
-        let count = min(order.count, source?.queue.messagesReady ?? .max)
+        let ready = readyCount ?? source?.queue.messagesReady ?? 0
         // A count of 0 may be some seconds old.
-        if count == 0 || count == MoveOrder.all { return "all ready messages" }
-        return "up to \(count.counting("message"))"
+        let countClause = ready > 0 ? " (\(ready.grouped) now)" : ""
+        let limit = order.count == MoveOrder.all ? nil : "up to \(order.count.counting("message"))"
+        guard order.selection.isEmpty else { return "\(limit ?? "the messages") that the filter selects" }
+        return limit ?? "all ready messages" + countClause
     }
 }

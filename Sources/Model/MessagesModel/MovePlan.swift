@@ -34,6 +34,10 @@ package struct MovePlan: Sendable {
     /// Whether messages that the target could drop are left in the source. This is the case if no safety copy is kept
     /// and the user has not accepted their loss.
     private(set) var avoidsRisks = false
+    /// The ready messages of the source, and how many more fit into a target queue without consumers. Both may be some
+    /// seconds old, and are nil before ``readCounts(at:to:)``.
+    private(set) var readyCount: Int?
+    private(set) var roomAtTarget: Int?
 
     private static let minHoldTime: Duration = .seconds(1)
     /// How many messages of a file are checked before it is restored.
@@ -53,6 +57,29 @@ package struct MovePlan: Sendable {
         } catch {
             throw error == .cancelled ? error : .notBegun(operation, reason: error.reason)
         }
+    }
+
+    /// Reads the counts that the user is shown before a move: a plan is made of lists that have none. A count that
+    /// cannot be read stays unknown.
+    package mutating func readCounts(at endpoint: any Inspecting, to other: OtherVhost? = nil) async {
+        guard order.source == .queue else { return }
+        let maxLength = targetQueue.flatMap(capacity(of:))?.maxLength
+        let limitedTarget = maxLength == nil ? nil : targetQueue?.queue.id
+        let sourceID = order.from
+        async let sourceQueue = try? endpoint.listedQueue(sourceID, withStatistics: false)
+        if let maxLength, let limitedTarget,
+            let queue = try? await (other?.endpoint ?? endpoint).listedQueue(limitedTarget, withStatistics: false),
+            queue.consumers ?? 0 == 0
+        {
+            roomAtTarget = queue.messagesReady.map { max(0, maxLength - $0) }
+        }
+        readyCount = await sourceQueue?.messagesReady
+    }
+
+    /// Whether the counts show that the target has no room for all messages of the order.
+    package var overfillsTarget: Bool {
+        guard let readyCount, let roomAtTarget, order.selection.isEmpty else { return false }
+        return min(readyCount, order.count) > roomAtTarget
     }
 
     /// Plans orders that save queues to files, with a few requests for each vhost. A queue that is gone gets no plan.

@@ -52,7 +52,9 @@ extension MoveOrder {
     /// The part of a result that says why the reading has stopped, and how to go on.
     package func unreadRest(because reason: String) -> String {
         let option = AcceptedRisk.Kind.lostMessages.option(for: [from.name])
-        let advice = accepted.contains(.lostMessages) ? "" : "; \(option) reads on"
+        let needsNewFile = if case .file = target { keeps } else { false }
+        let offer = "; \(option) reads on" + (needsNewFile ? ", into a new file" : "")
+        let advice = accepted.contains(.lostMessages) ? "" : offer
         return "the rest was not read: \(reason)\(advice)"
     }
 

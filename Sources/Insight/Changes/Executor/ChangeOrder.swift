@@ -161,6 +161,16 @@ package struct ChangeOrder: Sendable {
         }
     }
 
+    /// The side effects of the parts that are left without those with these harms; nil if no part is left.
+    package func effects(omitting harms: [Harm], at endpoint: any Inspecting) async throws(EndpointError)
+        -> SideEffects?
+    {
+        let keptParts = parts.filter { part in !harms.contains { $0.part == nil || $0.part == part.id } }
+        if keptParts.isEmpty { return nil }
+        var reader = SideEffectReader(endpoint: endpoint)
+        return try await reader.effects(of: keptParts.flatMap(\.operations))
+    }
+
     func run(_ clients: any BrokerClients) async -> Result<OrderResult, EndpointError> {
         var clients = clients
         clients.permit = permit

@@ -58,10 +58,13 @@ extension NewQueue {
             let created = try await missingQueues(at: source.endpoint).reversed().compactMap {
                 $0.id == id ? queueSentence : deadLetterSentence
             }
-            let summary = created.isEmpty ? "Nothing needs to be declared." : created.joined(separator: " ")
-            let exemption = try await missingPolicies(at: source.endpoint).first { $0.id == deadLetters?.id }
-            let remarks =
-                exemption.map { ["\($0.name) gets a policy of its own, so that it keeps its messages."] } ?? []
+            let policies = try await missingPolicies(at: source.endpoint)
+            let remarks = policies.map { policy in
+                policy.id == deadLetters?.id
+                    ? "\(policy.name) gets a policy of its own, so that it keeps its messages."
+                    : "Sets the policy \(policy.name)."
+            }
+            let summary = created.isEmpty ? "No queue needs to be declared." : created.joined(separator: " ")
             var radius = BlastRadius { _ in [summary] + remarks + effects.planDetails }
             radius.ownHarms = try await harms(among: effects, at: source.endpoint)
             return radius

@@ -78,17 +78,19 @@ package struct ConversionPlan: Sendable {
                 vhosts[id.vhost.exact] = vhost
             }
             var plan: ConversionPlan
+            var counted: QueueInfo?
             do throws(EndpointError) {
                 plan = try ConversionPlan(ConversionNames(id), in: vhost.topology, policies: vhost.policies, on: broker)
-                if plan.stage == .notBegun, plan.capacity != nil {
-                    let ready = try await endpoint.listedQueue(plan.names.queue, withStatistics: false).messagesReady
-                    try await plan.requireRoom(for: ready ?? 0, at: endpoint)
+                if plan.stage == .notBegun { counted = try await endpoint.listedQueue(id, withStatistics: false) }
+                if let counted, plan.capacity != nil {
+                    try await plan.requireRoom(for: counted.messagesReady ?? 0, at: endpoint)
                 }
             } catch {
                 plans.append(.failure(error))
                 continue
             }
-            try await plan.findHarms(in: vhost.topology, at: endpoint)
+            if let counted { plan.details[0] = summary(ofConverting: counted) }
+            if let counted, counted.messages != 0 { try await plan.findHarms(in: vhost.topology, at: endpoint) }
             try await plan.warnOfClients(at: endpoint)
             plans.append(.success(plan))
         }
@@ -121,9 +123,6 @@ package struct ConversionPlan: Sendable {
     private mutating func findHarms(in topology: VhostTopology, at endpoint: any Inspecting) async throws(EndpointError)
     {
         let id = names.queue
-        guard stage == .notBegun, try await endpoint.listedQueue(id, withStatistics: false).messages != 0 else {
-            return
-        }
         if !sharedExchanges.isEmpty {
             let headline = "Retries through the exchange of a message would be lost."
             var harm = Harm(
@@ -143,10 +142,10 @@ package struct ConversionPlan: Sendable {
         guard stage == .notBegun, let clients = try await QueueClients.read(names.queue, at: endpoint).summary else {
             return
         }
-        warnings.insert("\(Self.stopClients): \(clients).", at: 0)
+        warnings.insert("\(Self.stopClients) \(clients.capitalizedFirst).", at: 0)
     }
 
-    private static let stopClients = "Stop its clients first; Warren closes none of them"
+    private static let stopClients = "Stop its clients first; Warren closes none of them."
 
     /// The warnings without the list of clients, which gets shorter as the user stops them.
     package var lastingWarnings: [String] { warnings.map { $0.hasPrefix(Self.stopClients) ? Self.stopClients : $0 } }
@@ -448,7 +447,7 @@ package struct ConversionPlan: Sendable {
     ) {
         if broker.has(.quorumPriorities) {
             warnings.append(
-                "Messages with different priorities change their order. A quorum queue always has priorities, of its own kind."
+                "If publishers set priorities, the order changes. A quorum queue always has priorities, of its own kind."
             )
         } else if oldRules["max-priority"] != nil {
             warnings.append("A quorum queue has no priorities on \(broker.productTitle).")
@@ -486,6 +485,13 @@ package struct ConversionPlan: Sendable {
         warnings.append(warning + ".")
     }
 
+    private static func summary(ofConverting queue: QueueInfo) -> String {
+        let countClause = queue.messages.map { " (\($0.grouped) now)" } ?? ""
+        return
+            "Converts \(queue.name) to a quorum queue. It keeps its name, its bindings and its messages\(countClause), "
+            + "in order and with their routing keys."
+    }
+
     /// The sentences of ``details`` for a new conversion: the summary, the new settings, and how the messages move.
     private func detailSentences(
         for queue: QueueInfo, becoming quorumQueue: QueueInfo, policySentence: String?, on broker: EndpointCapabilities
@@ -501,10 +507,8 @@ package struct ConversionPlan: Sendable {
         var settings: [String: JSONValue] = [:]
         for key in keys where key != "queue-type" { settings[key] = newRules[key] }
         let lostPolicyKeys = (queue.effectivePolicyDefinition ?? [:]).keys.filter { newRules[$0] == nil }.sorted()
-        let countClause = queue.messages.map { " (\($0.grouped) now)" } ?? ""
         var sentences: [String] = [
-            "Converts \(queue.name) to a quorum queue. It keeps its name, its bindings and its messages\(countClause), in order and with "
-                + "their routing keys.",
+            Self.summary(ofConverting: queue),
             settings.isEmpty
                 ? "It will have the broker's default settings." : "Its settings will be: \(settingsText(settings)).",
         ]
