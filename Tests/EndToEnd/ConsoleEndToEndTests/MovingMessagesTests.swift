@@ -282,7 +282,7 @@ struct EncryptedMoveTests {
         // 0.0.0.0 reaches this machine, but is no loopback address: the variables apply.
         let variables = ["http_proxy": "http://ops:s3cret@127.0.0.1:\(http)", "no_proxy": "example"]
         let snapshot = ["snapshot", "--insecure", "--connect"]
-        let perf = ["perf", "--unlock", "0.0.0.0", "--uri"]
+        let perf = ["perf", "--insecure", "--unlock", "0.0.0.0", "--uri"]
         let commands = [
             (snapshot + ["http://0.0.0.0:\(api)"], "there"),
             (snapshot + ["http://0.0.0.0:\(broker.httpPorts[0])"], "of http_proxy did not open a tunnel to port"),

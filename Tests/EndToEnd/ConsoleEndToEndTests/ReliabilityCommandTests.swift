@@ -22,7 +22,8 @@ struct ReliabilityCommandTests {
         let (status, reports) = try drill([
             "transactions", "acks", "mirrored", "--uri", broker.uri, "--management", url,
         ])
-        #expect(status == 0 && reports.map(\.verdict) == [.failsAsDocumented, .holds, .skipped], "\(reports)")
+        // RabbitMQ 4 has no mirrors, so that claim cannot be tested.
+        #expect(status == 69 && reports.map(\.verdict) == [.failsAsDocumented, .holds, .skipped], "\(reports)")
 
         let audit = [Repository.warren, "audit", "--connect", url]
         // The broker's statistics may still list the drills' clients, which are unsafe on purpose.

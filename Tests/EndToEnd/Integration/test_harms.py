@@ -66,7 +66,7 @@ def test_a_browser_puts_messages_back_before_the_consumer_timeout_of_their_queue
         console.press("\r")
         eventually(lambda: console.press("", wait=0.05) is None or place.ready("jobs") == 0, "the reading")
         eventually(lambda: console.press("", wait=0.05) is None or place.ready("jobs") == 3, "the requeue")
-        console.expect("consumer timeout")
+        console.expect("were put back after 3 seconds")
     assert b"406" not in console.written and bodies(place, "jobs") == numbered("jobs", 3)
 
 
@@ -340,3 +340,51 @@ def test_perf_takes_its_login_from_the_environment_and_sends_it_to_another_machi
 def test_a_drill_that_cannot_test_its_claim_fails(warren, binary):
     done = run(binary, "drill", "run", "end-to-end", "--duration", "2", "--uri", warren.uri())
     assert done.returncode == 69, done
+
+
+@on_4_3
+@pytest.mark.parametrize("destination, queues", [
+    ({"dest-exchange": "void"}, []),
+    ({"dest-queue": "small"}, []),
+    ({"dest-queue": "new"}, [{"name": "new", "durable": True, "arguments": {"x-max-length": 5}}])])
+def test_an_import_starts_no_shovel_that_would_drop_the_messages_of_its_source(place, destination, queues):
+    place.declare("orders", "classic")
+    place.declare("small", "classic", max_length=5)
+    place.channel.exchange_declare("void", "fanout", durable=True)
+    place.publish("orders", 50)
+    place.wait_for_statistics("orders", 50)
+    local = f"amqp:///{place.vhost}"
+    shovel = {"src-uri": local, "src-queue": "orders", "dest-uri": local, **destination}
+    refused = import_definitions(
+        place, "--yes", queues=[{"vhost": place.vhost, **queue} for queue in queues],
+        parameters=[{"vhost": place.vhost, "component": "shovel", "name": "feed", "value": shovel}])
+    assert refused.returncode == 1 and "--accept lost-messages=" in refused.stderr, refused
+    assert "starts at once" not in refused.stderr and ("Imported." in refused.stdout) == bool(queues), refused
+    assert place.api("GET", "parameters/shovel") == [] and place.ready("orders") == 50
+
+
+@on_both
+def test_the_dead_letter_queue_of_a_queue_with_messages_is_not_deleted_by_y_alone(place):
+    place.declare("letters", "classic")
+    place.declare("work", "classic", dead_letter_exchange="", dead_letter_routing_key="letters")
+    place.publish("work", 5)
+    place.wait_for_statistics("work", 5)
+    with place.console("letters") as console:
+        console.press(CTRL_D)
+        console.expect("[ ]", "The dead letters of work will reach no queue.")
+        console.press("y", "")
+        assert place.ready("letters") == 0
+
+
+@on_both
+def test_a_dry_run_gives_the_count_and_fails_if_the_target_has_no_room(place):
+    place.declare("source", "classic")
+    place.declare("small", "classic", max_length=10)
+    place.publish("source", 30)
+    place.publish("small", 5)
+    dry = place.messages("move", "source", "--to", "small", "--dry-run")
+    assert dry.returncode == 1 and "All ready messages (30 now) to small." in dry.stdout, dry
+    assert "small has room for at most 5 more" in dry.stdout
+    filtered = place.messages("move", "source", "--to", "small", "--dry-run", "--only", "source 1")
+    assert filtered.returncode == 0 and "All ready" not in filtered.stdout, filtered
+    assert "its messages (30 now)" in place.messages("convert", "source", "--dry-run").stdout

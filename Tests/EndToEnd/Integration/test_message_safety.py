@@ -308,7 +308,8 @@ def check_busy(case, place, _):
     said = "".join(result.stderr + result.stdout for result in done)
     assert all(result.returncode >= 0 for result in done), said
     is_unhindered = case.write in (None, ".*") and not case.has_rival and (case.readdresses or not case.is_audited)
-    assert not is_unhindered or all(result.returncode == 0 for result in done), said
+    reports_duplicates = case.action == "convert" and case.is_live and "may be duplicated" in said
+    assert not is_unhindered or all(result.returncode == 0 for result in done) != reports_duplicates, said
 
     # Every message exists once.
     sent = {f"{key} {number}" for key, count in case.counts.items() for number in range(count)} | {body.decode() for body in publisher.confirmed}

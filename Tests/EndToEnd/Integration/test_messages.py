@@ -374,10 +374,10 @@ def test_a_queue_is_deleted_with_a_copy_only_once_it_is_empty_and_u_brings_it_ba
 
 @pytest.mark.parametrize("release", ["4.3"], indirect=True)
 def test_the_guide_leads_from_a_warren_to_a_rabbitmq_cluster(new_warren, new_rabbitmq, release, binary, tmp_path):
-    """Runs the commands of docs/broker/to-rabbitmq.md. They must ignore the default vhost of a context."""
+    """Runs the commands of docs/broker/to-rabbitmq.md. They must ignore the default vhost of the old broker's context."""
     old, new = new_warren().start(), new_rabbitmq(release, "--nodes", "3").start()
     (tmp_path / "warren").mkdir()
-    (tmp_path / "warren/config.yaml").write_text(f"contexts:\n  old: {{url: '{old.url()}'}}\n  new: {{url: '{new.url()}', vhost: /}}\n")
+    (tmp_path / "warren/config.yaml").write_text(f"contexts:\n  old: {{url: '{old.url()}', vhost: /}}\n  new: {{url: '{new.url()}'}}\n")
     assert old.api("PUT", "users/shop", {"password": "s3cret", "tags": ""})[0] < 300
     assert old.api("PUT", "vhosts/eu", {})[0] < 300
     queues = [("/", "orders", "quorum"), ("/", "mail out", "classic"), ("eu", "orders", "quorum")]

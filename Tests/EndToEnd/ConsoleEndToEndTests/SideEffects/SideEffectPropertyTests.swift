@@ -120,10 +120,12 @@ private struct TopologyRun {
         }
         let deletion = ConsoleOrder.deleteVhost(topology.vhost)
         let radius = try await deletion.order.readConsequences(PlanSource(endpoint)).get()
-        let words = radius.harms.map(\.sentence) + radius.describe("")
-        try require(words[1].hasPrefix(expected.queues.count.counting("queue")), "the dialog says \(words)")
-        try require(
-            words[0].hasPrefix(expected.clients.count.counting("connection")), "the dialog says \(words)")
+        let words = radius.describe("")
+        try require(words[0].hasPrefix(expected.queues.count.counting("queue")), "the dialog says \(words)")
+        let harms = radius.harms.filter { $0.risk == .closedConnections }.map(\.sentence)
+        let closed =
+            expected.clients.isEmpty ? [] : ["\(expected.clients.count.counting("connection")) will be closed."]
+        try require(harms == closed, "the dialog asks for \(harms)")
         _ = try await deletion.order.run(context).get()
         try require(await deletion.order.isDone(at: endpoint) == true, "the vhost is still there")
         for connection in connections { await connection.abort() }
