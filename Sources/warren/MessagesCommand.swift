@@ -399,7 +399,7 @@ struct MessagesCommand: Subcommand {
         ) async throws {
             let plans = [plan, readingPlan].compactMap { $0 }
             let notices = plans.map(MoveNotice.init)
-            let harms = notices.flatMap(\.harms).uniqued(on: \.id)
+            let harms = notices.flatMap(\.harms).uniqued()
             let warnings = notices.flatMap(\.warnings)
             if !yes || !warnings.isEmpty || !changes.acceptance.omissions(in: harms).isEmpty {
                 let lines = description(of: plan, heading: heading) + harms.map(\.sentence) + warnings

@@ -205,13 +205,13 @@ def test_no_command_changes_definitions_without_a_majority(new_rabbitmq, release
 
 
 @on("4.3", warren=False)
-def test_a_look_without_a_copy_warns_of_dead_letters_that_failed_more_often_than_their_new_queue_allows(place):
+def test_a_look_without_a_copy_keeps_dead_letters_that_failed_more_often_than_their_new_queue_allows(place):
     place.declare("dead", "quorum")
     place.declare("other", "classic")
     fill(place, "work", 1, "quorum", delivery_limit=-1, dead_letter_exchange="", dead_letter_routing_key="dead")
     for requeue in [True] * 24 + [False]:
         place.channel.basic_reject(eventually(lambda: place.channel.basic_get("work")[0], "the message").delivery_tag, requeue)
     place.wait("dead", 1)
-    asked = place.messages("move", "dead", "--to", "other", "--only", "key=none", "--no-copy")
-    assert "exceed the delivery limit of 20, it is dropped" in asked.stderr and "No copy is kept" in asked.stderr, asked
+    done = place.messages("move", "dead", "--to", "other", "--only", "key=none", "--no-copy", "--yes")
+    assert done.returncode == 0, done
     assert place.ready("dead") == 1

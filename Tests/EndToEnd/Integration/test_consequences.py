@@ -173,7 +173,7 @@ def test_ctrl_c_at_the_question_leaves_poison_messages_unread_and_yes_sends_them
     poisoned_dead_letter_queue(place)
     for agrees in False, True:
         with Console(place.folder, "env", "--default-signal=INT", *place.command("move", "dead", "--to-origin")) as command:
-            command.read_until("up to 3 to work")
+            command.read_until("up to 3 messages to work")
             command.read_until("[y/N]")
             command.press("y\n") if agrees else command.process.send_signal(signal.SIGINT)
             assert (command.status() == 0) == agrees

@@ -52,6 +52,12 @@ class Relay(http.server.ThreadingHTTPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
 
+def limits_of(shop):
+    """The policy in force for `jobs`, without a delivery limit that no message can reach."""
+    definition = shop.api("GET", "queues", "/jobs").get("effective_policy_definition") or {}
+    return {key: value for key, value in definition.items() if key != "delivery-limit" or 0 <= value < 1_000_000}
+
+
 class Shop:
     """A vhost whose queues are mirrored by a policy that also limits them."""
 
@@ -136,7 +142,7 @@ def test_a_queue_keeps_its_name_bindings_settings_and_messages_even_if_the_comma
     assert shop.types() == {"jobs": "quorum"} and shop.bindings() == bindings
     assert [exchange for exchange in shop.api("GET", "exchanges") if exchange["name"].startswith("warren.")] == []
     shop.channel.queue_declare("jobs", durable=True, arguments={"x-queue-type": "quorum", "x-dead-letter-exchange": "amq.fanout"})
-    eventually(lambda: shop.api("GET", "queues", "/jobs").get("effective_policy_definition") == LIMITS, "the policy's limits")
+    eventually(lambda: limits_of(shop) == LIMITS, "the policy's limits")
     assert shop.take("jobs") == sent
     assert "already a quorum queue" in shop.convert("jobs").stdout
 
@@ -165,7 +171,7 @@ def test_the_new_queue_gets_its_policy_even_if_someone_else_has_deleted_the_clas
         shop.channel.queue_declare("jobs", durable=True, arguments={"x-queue-type": "quorum"})
     result = shop.convert("jobs")
     assert result.returncode == 0 and shop.types() == {"jobs": "quorum"}, result
-    eventually(lambda: shop.api("GET", "queues", "/jobs").get("effective_policy_definition") == LIMITS, "the policy's limits")
+    eventually(lambda: limits_of(shop) == LIMITS, "the policy's limits")
 
 
 @LONG

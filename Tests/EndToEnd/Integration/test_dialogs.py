@@ -32,6 +32,13 @@ class Shows(str):
     """Among the keys: waits until the screen has this pattern."""
 
 
+class TabTo(str):
+    """Among the keys: presses Tab until the screen has this pattern."""
+
+
+TICK = [TabTo("space tick"), " ", Says(r"\[x\] [✖▲]")]
+
+
 class Shop:
     """A publisher feeds `work` through `shop`, and a slow worker consumes it. `dead` has dead letters, and `spare` is empty."""
 
@@ -159,19 +166,19 @@ RECONNECT = [Shows("accepted"), close_publisher]
 CASES = {
     "declare a queue": Case("declare", [*select("queues", "work"), "c", "new", Says("Declare a queue"), *SUBMIT]),
     "declare a dead-letter queue under a TTL": Case(
-        "declare", [*select("queues", "work"), "c", "new\t\t\t ", Says("policy short also matches new.dlq"), "", *SUBMIT, Shows("accepted"),
-                    lambda shop: shop.publish("new", 5)], lambda shop: shop.place.policy("short", "^new", {"message-ttl": 100}), loses=5),
+        "declare", [*select("queues", "work"), "c", "new\t\t\t ", Says("new.dlq gets a policy of its own"), "", *SUBMIT, Shows("accepted"),
+                    lambda shop: shop.publish("new", 5)], lambda shop: shop.place.policy("short", "^new", {"message-ttl": 100})),
     "purge": Case("purge", [*select("queues", "dead"), "p", Says("20 ready will be deleted"), "y"], loses=20),
     "delete a busy queue": Case("delete", [*select("queues", "work"), CTRL_D, Says("1 consumer is cancelled"), "y"], loses=True, cuts_off=True),
-    "delete a dead-letter queue": Case("delete", [*select("queues", "dead"), CTRL_D, Says("with 20 ready.*Dead letters reach no queue"), "y"], loses=20),
+    "delete a dead-letter queue": Case("delete", [*select("queues", "dead"), CTRL_D, Says("with 20 ready.*dead letters of work will reach no queue"), *TICK, "y"], loses=20),
     "delete a shovel's target": Case(
-        "delete", [*select("queues", "inbox"), CTRL_D, Says("shovel bridge .* keep running and drop every message"), "y", Shows("accepted"),
+        "delete", [*select("queues", "inbox"), CTRL_D, Says("shovel bridge .* keep running and drop every message"), *TICK, "y", Shows("accepted"),
                    lambda shop: shop.publish("order.late", 200, "shop")], Shop.shovel, loses=True),
     "undo a delete into a queue with other arguments": Case(
-        "undo", [*select("queues", "dead"), CTRL_D, Shows("keep a copy"), UP, " ", Says("saved to a copy"), "y", Shows("brings it back"),
+        "undo", [*select("queues", "dead"), CTRL_D, Shows("keep a copy"), UP, " ", Says("saved to a copy"), *TICK, "y", Shows("brings it back"),
                  declare_dead_differently, "u", Says("dead already exists"), "y", expect_dead_restored], bind_dead),
     "convert": Case("convert", [*select("queues", "dead"), "Q", Says("Converts dead"), "y", Shows("20 messages moved")]),
-    "move": Case("move", [*select("queues", "work"), "M", "spare", Says("keeps its routing key"), *SUBMIT]),
+    "move": Case("move", [*select("queues", "work"), "M", "spare", Says(r"All ready messages \(\d+ now\) to spare"), *SUBMIT]),
     "send back": Case("move", [*select("queues", "dead"), Shows("holds 20 dead letters"), "M", Says("read first"), *SUBMIT, Says("20 to work"), "y", Shows("20 messages moved")]),
     "browse": Case("browse", [*browse(), ESC]),
     "move chosen messages": Case("move-messages", [*browse(), "*", "M", Says("20 to work"), *SUBMIT, Shows("20 messages moved"), ESC]),
@@ -180,29 +187,29 @@ CASES = {
     "take all messages": Case("take-all", TAKE_ALL),
     "restore them": Case("restore-all", [*TAKE_ALL, "A", Says("are published"), "y", lambda shop: shop.place.wait("dead", DEAD_LETTERS)]),
     "tail": Case("tail", [*select("exchanges", "shop"), "m", Says("unroutable"), *SUBMIT, Shows("order.live"), ESC]),
-    "publish to a full queue": Case("publish", [*select("queues", "dead"), "P", *SUBMIT, Says("drops 1 message"), "y"], limit, loses=1),
+    "publish to a full queue": Case("publish", [*select("queues", "dead"), "P", *SUBMIT, Says("drops 1 message"), *TICK, "y"], limit, loses=1),
     "bind": Case("bind", [*select("queues", "spare"), "b", "shop\trefund.*", Says("Bind spare"), *SUBMIT]),
     "unbind": Case("unbind", [*select("exchanges", "shop"), "\r", Shows(r"order\.\*"), DOWN, "x", Says("no longer go from shop to work"), "y"], cuts_off=True),
     "declare an exchange": Case("declare-exchange", [*select("exchanges", "shop"), "c", "new", Says("Declare an exchange"), *SUBMIT]),
     "delete an exchange": Case("delete-exchange", [*select("exchanges", "shop"), CTRL_D, Says("channels will be closed"), "y"], cuts_off=True),
-    "set a limit": Case("set-policy", [":policies\r", "c", "limit\t\t", CLEAR, "^dead$\t\t\tmax-length=5", *SUBMIT, DROPS_15, "y"], loses=15),
-    "uncover a limit": Case("clear-policy", [*select("policies", "cover"), CTRL_D, DROPS_15, "y"], hidden_limit, loses=15),
-    "import a limit": Case("import-definitions", [":definitions\r", "O", "{folder}/definitions.json", *SUBMIT, Shows("Compared"), "A", DROPS_15, "y", Shows("sent")],
+    "set a limit": Case("set-policy", [":policies\r", "c", "limit\t\t", CLEAR, "^dead$\t\t\tmax-length=5", *SUBMIT, DROPS_15, *TICK, "y"], loses=15),
+    "uncover a limit": Case("clear-policy", [*select("policies", "cover"), CTRL_D, DROPS_15, *TICK, "y"], hidden_limit, loses=15),
+    "import a limit": Case("import-definitions", [":definitions\r", "O", "{folder}/definitions.json", *SUBMIT, Shows("Compared"), "A", DROPS_15, *TICK, "y", Shows("sent")],
                            definitions, loses=15),
     "fix a finding": Case("fix", [*select("audit", "work"), "r", Says("Sets the policy"), "y"]),
-    "restart a link": Case("restart-link", [*select("federation-links", "events"), "r", BACKLOG_DELETED, "y"], Shop.federate, loses=100),
+    "restart a link": Case("restart-link", [*select("federation-links", "events"), "r", BACKLOG_DELETED, *TICK, "y"], Shop.federate, loses=100),
     "restart a link that keeps its backlog": Case("restart-link", [*select("federation-links", "events"), "r", Says("may arrive twice"), "y"],
                                                   lambda shop: shop.federate(**{"resource-cleanup-mode": "never"})),
-    "edit a link's policy": Case("edit-policy", [*select("policies", "federate"), "e", "\t\t\t\t", CLEAR, "7", *SUBMIT, BACKLOG_DELETED, "y"], Shop.federate, loses=100),
-    "clear a link's policy": Case("clear-policy", [*select("policies", "federate"), CTRL_D, BACKLOG_DELETED, "y"], Shop.federate, loses=100),
-    "edit an upstream": Case("edit-parameter", [*select("parameters", "far"), "e", '\x7f,"max-hops":2}', *SUBMIT, BACKLOG_DELETED, "y"], Shop.federate, loses=100),
-    "clear an upstream": Case("clear-parameter", [*select("parameters", "far"), CTRL_D, BACKLOG_DELETED, "y"], Shop.federate, loses=100),
+    "edit a link's policy": Case("edit-policy", [*select("policies", "federate"), "e", "\t\t\t\t", CLEAR, "7", *SUBMIT, BACKLOG_DELETED, *TICK, "y"], Shop.federate, loses=100),
+    "clear a link's policy": Case("clear-policy", [*select("policies", "federate"), CTRL_D, BACKLOG_DELETED, *TICK, "y"], Shop.federate, loses=100),
+    "edit an upstream": Case("edit-parameter", [*select("parameters", "far"), "e", '\x7f,"max-hops":2}', *SUBMIT, BACKLOG_DELETED, *TICK, "y"], Shop.federate, loses=100),
+    "clear an upstream": Case("clear-parameter", [*select("parameters", "far"), CTRL_D, BACKLOG_DELETED, *TICK, "y"], Shop.federate, loses=100),
     "add a shovel": Case("add-parameter", [
         ":parameters\r", "c", 'new\tshovel\t\t{"src-uri":"amqp:///{name}","src-queue":"dead","dest-uri":"amqp:///{name}","dest-queue":"spare"}', *SUBMIT,
         Says("removes the messages from queue dead"), "y", lambda shop: shop.place.wait("spare", DEAD_LETTERS)]),
     "restart a shovel": Case("restart-shovel", [*select("shovels", "bridge"), "r", Says("may arrive twice"), "y"], Shop.shovel),
     "close a worker": Case("close-connection", [*select("connections", "worker"), "x", Says("are requeued"), "y"]),
-    "close a worker with automatic acks": Case("close-connection", [*select("connections", "worker"), "x", Says("lost, not requeued"), "y"],
+    "close a worker with automatic acks": Case("close-connection", [*select("connections", "worker"), "x", Says("lost, not requeued"), *TICK, "y"],
                                                lambda shop: setattr(shop, "auto_ack", True), loses=True),
     "narrow a permission": Case("set-permission", [*PERMISSION, "e", "\t", CLEAR, "^amq", *SUBMIT, Says("no longer publish to shop"), "y", *RECONNECT], cuts_off=True),
     "clear a permission": Case("clear-permission", [*PERMISSION, CTRL_D, Says("may no longer publish"), "y", *RECONNECT], cuts_off=True),
@@ -211,11 +218,11 @@ CASES = {
     "add a user": Case("add-user", [*select("users", "app-{name}"), "c", "{name}-new\tx\tx", Says("Add a user"), *SUBMIT]),
     "add a watcher": Case("add-watcher", [*select("users", "app-{name}"), "W", "{name}-new\tx\tx", Says("monitoring tag"), *SUBMIT]),
     "change a password": Case("edit-user", [*select("users", "app-{name}"), "e", "x\tx", Says("Edit user"), *SUBMIT]),
-    "delete a user": Case("delete-user", [*select("users", "app-{name}"), CTRL_D, Says("2 open connections, which the broker closes"), "y"], cuts_off=True),
+    "delete a user": Case("delete-user", [*select("users", "app-{name}"), CTRL_D, Says("broker closes (2|the) connections"), *TICK, "y"], cuts_off=True),
     "add a vhost": Case("add-vhost", [*select("vhosts", "{name}"), "c", "{name}-new", Says("Add a vhost"), *SUBMIT]),
     "edit a vhost": Case("edit-vhost", [*select("vhosts", "{name}"), "e", "\t\t ", *SUBMIT, Says("will fail .406.: dead, spare"), "y"]),
     "delete a vhost": Case("delete-vhost", [*select("vhosts", "{name}"), CTRL_D, Says("3 queues with"), Says("Also deleted: 1 exchange; any policies"),
-                                            "{name}", "\r"], loses=True, cuts_off=True),
+                                            "{name}", *TICK, TabTo(r"\[ Delete \]"), "\r"], loses=True, cuts_off=True),
     "run a drill": Case("run-drill-here", [*select("drills", "acks"), "H", Says("warren.drill"), "y"]),
     "probe": Case("probe", ["7", "P", Says("Declares a quorum queue"), "y", Shows("confirmed"), "P", Says("stops publishing"), "y"]),
     "add a member": Case("add-replica", [*select("queues", "work"), "\r", "+", Says("Add a member"), *SUBMIT], nodes=3),
@@ -273,6 +280,8 @@ def act(case, shop):
                     said.append(wait_for(text, screen.dialog))
                 elif isinstance(key, Shows):
                     wait_for(text, screen.text)
+                elif isinstance(key, TabTo):
+                    eventually(lambda: re.search(text, screen.text()) or console.press("\t") is None, text, seconds=40)
                 else:
                     console.press(text)
             eventually(is_logged, "the results", seconds=60)

@@ -388,3 +388,13 @@ def test_a_dry_run_gives_the_count_and_fails_if_the_target_has_no_room(place):
     filtered = place.messages("move", "source", "--to", "small", "--dry-run", "--only", "source 1")
     assert filtered.returncode == 0 and "All ready" not in filtered.stdout, filtered
     assert "its messages (30 now)" in place.messages("convert", "source", "--dry-run").stdout
+
+
+@on_warren
+def test_a_move_without_a_copy_is_refused_with_its_option_beside_a_limit_that_cannot_be_lifted(place):
+    place.declare("work", "quorum", delivery_limit=0, expires=3_600_000)
+    place.declare("other", "quorum", message_ttl=3_600_000)
+    place.publish("work", 3)
+    refused = place.messages("move", "work", "--to", "other", "--no-copy", "--yes")
+    assert refused.returncode == 1 and "No copy is kept" in refused.stderr and "--accept lost-messages=work" in refused.stderr, refused
+    assert place.ready("work") == 3

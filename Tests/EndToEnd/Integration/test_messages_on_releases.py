@@ -24,15 +24,12 @@ def copies(place):
 
 
 @on("3.13")
-def test_a_look_at_a_queue_with_a_negative_delivery_limit_keeps_a_copy_of_all_that_it_drops(new_place, rabbitmq):
+def test_a_look_at_a_queue_with_a_negative_delivery_limit_drops_nothing(new_place, rabbitmq):
     place = new_place(rabbitmq)
     place.declare("jobs", "quorum", delivery_limit=-1)
     fill(place, "jobs", 50)
     look = place.messages("save", "jobs", place.folder / "file", "--yes")
-    assert "treats a negative delivery limit as 0" in look.stderr and look.returncode == 1
-    [copy] = copies(place)
-    assert f"50 may have been dropped: there is a copy in {copy}" in look.stdout and place.ready("jobs") == 0
-    assert "may create duplicates" in place.messages("restore", copy, "--yes").stderr
+    assert look.returncode == 1 and "the rest was not read" in look.stdout, look
     place.wait("jobs", 50)
 
 
@@ -45,10 +42,8 @@ def test_during_an_upgrade_a_look_through_the_new_node_knows_that_it_counts(new_
     place.declare("jobs", "quorum", delivery_limit=1)
     fill(place, "jobs", 5)
     looks = [place.messages("save", "jobs", place.folder / f"file-{number}", "--yes") for number in range(2)]
-    assert all("rabbit1@localhost runs RabbitMQ 4.2" in look.stderr for look in looks), looks
-    place.wait("jobs", 0)
-    [copy] = copies(place)
-    assert str(copy) in looks[1].stdout and len(copy.read_text().splitlines()) == 5
+    assert [look.returncode for look in looks] == [0, 1] and "the rest was not read" in looks[1].stdout, looks
+    place.wait("jobs", 5)
 
 
 @on("4.3")
@@ -59,7 +54,7 @@ def test_delayed_retry_is_named_before_a_look_and_delayed_messages_need_room(new
     for name in "work", "more":
         fill(place, name, 10)
     look = place.messages("save", "work", place.folder / "file", "--yes")
-    assert "no consumer gets a message for up to 10 minutes" in look.stderr and place.ready("work") == 0
+    assert "No consumer gets a message for up to 10 minutes" in look.stderr and place.ready("work") == 0
     assert "work is full" in place.messages("move", "more", "--to", "work", "--yes").stdout
     place.wait("more", 10)
 
@@ -130,7 +125,8 @@ def test_the_fields_that_an_amqp_1_0_message_loses_are_named_and_no_others_are_l
     client.create_sender("/queues/orders").send(sent)
     eventually(lambda: "loses subject, to" in place.messages("move", "orders", "--to", "later").stderr, "the warning")
     assert "AMQP 1.0" not in place.messages("move", "plain", "--to", "later").stderr
-    assert place.messages("move", "orders", "--to", "later", "--yes").returncode == 0
+    assert place.messages("move", "orders", "--to", "later", "--yes").returncode == 1 and place.ready("orders") == 1
+    assert place.messages("move", "orders", "--to", "later", "--yes", "--allow-conversion").returncode == 0
     got = client.create_receiver("/queues/later").receive(timeout=60)
     assert got.subject is None
     assert (bytes(got.body), got.content_type, got.reply_to, got.group_id, got.properties) == (b"order", "text/plain", "/queues/me", "g", {"tenant": "a"})
@@ -161,7 +157,9 @@ def test_an_mqtt_device_gets_a_restored_command_under_its_topic(protocols, relea
     sender = connect("office")
     sender.publish("plant/pump/stop", b"now", qos=1).wait_for_publish(60)
     saved = place.messages("save", subscription, place.folder / "file", "--take", "--yes")
-    assert "published over MQTT loses its expiry time" in saved.stderr and "1 message saved" in saved.stdout, saved
+    assert saved.returncode == 1 and "published over MQTT loses its expiry time" in saved.stderr, saved
+    saved = place.messages("save", subscription, place.folder / "file", "--take", "--yes", "--allow-conversion")
+    assert "1 message saved" in saved.stdout, saved
     assert place.messages("restore", place.folder / "file", "--yes").returncode == 0
     device = connect("pump")
     assert received.get(timeout=60) == ("plant/pump/stop", b"now") and place.ready("audit") == 1

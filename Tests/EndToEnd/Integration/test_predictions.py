@@ -152,7 +152,7 @@ class Run:
         if case.changed == "operator":
             definitions = {"parameters": [identity | {"component": "operator_policy", "value": policy}]}
         (place.folder / "policy.json").write_text(json.dumps(definitions))
-        result = place.warren("definitions", "import", place.folder / "policy.json", "--vhost", place.vhost)
+        result = place.warren("definitions", "import", place.folder / "policy.json", "--accept", "lost-messages", "--accept", "lost-routes")
         assert "add --yes" in result.stderr or case.definition == case.policies.get(case.changed), (str(case), result)
         return result.stderr
 
