@@ -15,7 +15,7 @@ import pytest
 from amqp import method, publish
 from brokers import HERE, Warren
 
-VERSIONS = ["2026-12-19", "2026-12-21", "2026-12-26", "format-4"]
+VERSIONS = ["2026-12-19", "2026-12-21", "2026-12-26", "format-4", "0.6.0"]
 EXCHANGES = {"direct": "direct", "topic": "topic", "fanout": "fanout", "headers": "headers"}
 QUEUES = {
     "classic": {"x-max-length": 1000},
@@ -100,7 +100,9 @@ def nodes(archive):
     return 1 if archive.endswith("-alone.tar.xz") else 3
 
 
-@pytest.mark.parametrize("archive", [f"{version}-{kind}.tar.xz" for version in VERSIONS for kind in ("alone", "cluster-of-3")])
+@pytest.mark.parametrize("archive", [
+    pytest.param(f"{version}-{kind}.tar.xz", marks=[pytest.mark.main] * (version == VERSIONS[-1]))
+    for version in VERSIONS for kind in ("alone", "cluster-of-3")])
 def test_old_data_has_all_its_exchanges_bindings_policies_queues_and_messages_at_two_starts(new_warren, archive):
     broker = new_warren("--nodes", nodes(archive))
     with tarfile.open(HERE / "olddata" / archive) as file:
