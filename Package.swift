@@ -28,11 +28,11 @@ let themes: [Resource] = ["dark", "light", "high-contrast", "colour-blind-safe",
 let program = Target.executableTarget(
     name: "warren",
     dependencies: dependencies([
-        "AMQPClient", "AMQPServer", "Audit", "Auth", "Basics", "Changes", "Config", "ConsoleApp", "ConsoleKit",
-        "Diagnosis", "DrillModel", "Drills", "Engine", "Journal", "Load", "LocalCluster", "ManagementClient",
-        "ManagementModel", "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "PanelKit", "Proxy",
-        "QueuePanels", "Recording", "Remote", "Reports", "ServerTLS", "Terminal", "CWarrenMalloc", "ArgumentParser",
-        "Logging",
+        "AMQPClient", "AMQPServer", "Audit", "Auth", "Basics", "Changes", "ClientTLS", "Config", "ConsoleApp",
+        "ConsoleKit", "Diagnosis", "DrillModel", "Drills", "Engine", "Files", "Journal", "Load", "LocalCluster",
+        "ManagementClient", "ManagementModel", "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX",
+        "PanelKit", "Proxy", "QueuePanels", "Recording", "Remote", "Reports", "ServerTLS", "Terminal", "CWarrenMalloc",
+        "ArgumentParser", "Logging",
     ]), swiftSettings: settings + small + (isQuickBuild ? [.define("QUICK_BUILD")] : []),
     // The toolchain's default linker takes longer than the compiler needs for a change in a panel.
     linkerSettings: [.unsafeFlags(["-use-ld=lld"], .when(platforms: [.linux]))])
@@ -43,8 +43,8 @@ let console: [Target] = [
         "Console/ConsoleApp",
         [
             "AdminPanels", "Basics", "Changes", "ClientPanels", "Cluster", "ClusterPanels", "Config", "ConsoleKit",
-            "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel", "Monitor", "OverviewPanels", "PanelKit",
-            "Pattern", "QueuePanels", "Recording", "Reports", "Terminal", "Yams",
+            "Diagnosis", "DrillModel", "Files", "ManagementModel", "MessagesModel", "Monitor", "OverviewPanels",
+            "PanelKit", "Pattern", "QueuePanels", "Recording", "Reports", "Terminal", "Yams",
         ], flags: small, resources: themes),
     // Panels cannot see the state of the console: only `ConsoleApp` has it.
     module(
@@ -56,7 +56,7 @@ let console: [Target] = [
     module(
         "Console/Panels/AdminPanels",
         [
-            "Basics", "Changes", "ClientPanels", "ClusterPanels", "Config", "ConsoleKit", "Diagnosis",
+            "Basics", "Changes", "ClientPanels", "ClusterPanels", "Config", "ConsoleKit", "Diagnosis", "Files",
             "ManagementModel", "Monitor", "PanelKit", "QueuePanels", "Reports", "Terminal", "Topology",
         ],
         flags: small),
@@ -76,7 +76,7 @@ let console: [Target] = [
     module(
         "Console/Panels/QueuePanels",
         [
-            "AMQP", "Basics", "Changes", "Cluster", "Config", "ConsoleKit", "Diagnosis", "ManagementModel",
+            "AMQP", "Basics", "Changes", "Cluster", "Config", "ConsoleKit", "Diagnosis", "Files", "ManagementModel",
             "MessagesModel", "Monitor", "PanelKit", "Pattern", "Terminal", "Topology",
         ], flags: small),
     module(
@@ -99,15 +99,15 @@ let insight: [Target] = [
     module(
         "Insight/Recording",
         [
-            "Basics", "Cluster", "Config", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX",
+            "Basics", "Cluster", "Config", "Diagnosis", "DrillModel", "Files", "ManagementModel", "Monitor", "POSIX",
             "CWarrenZlib",
         ],
         flags: small),
     module(
         "Insight/Changes",
         [
-            "Audit", "Basics", "Cluster", "Config", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel",
-            "Monitor", "POSIX", "Pattern", "Topology",
+            "Audit", "Basics", "Cluster", "Config", "Diagnosis", "DrillModel", "Files", "ManagementModel",
+            "MessagesModel", "Monitor", "POSIX", "Pattern", "Topology",
         ],
         flags: small),
     module(
@@ -134,23 +134,26 @@ let lab: [Target] = [
 let client: [Target] = [
     module(
         "Client/Remote",
-        ["AMQPClient", "Config", "ManagementClient", "ManagementModel", "Messages", "Monitor", "Proxy"], flags: small),
+        ["AMQPClient", "ClientTLS", "Config", "ManagementClient", "ManagementModel", "Messages", "Monitor", "Proxy"],
+        flags: small),
     module(
         "Client/Messages",
         [
-            "AMQP", "AMQPClient", "Basics", "ManagementClient", "ManagementModel", "MessagesModel", "Proxy", "Topology",
-            "DequeModule", "NIOCore", "NIOPosix",
+            "AMQP", "AMQPClient", "Basics", "ClientTLS", "ManagementClient", "ManagementModel", "MessagesModel",
+            "Proxy", "Topology", "DequeModule", "NIOCore", "NIOPosix",
         ]),
     module(
         "Client/ManagementClient",
         [
-            "ManagementModel", "MessagesModel", "POSIX", "Proxy", "AsyncHTTPClient", "Logging", "NIOCore", "NIOHTTP1",
-            "NIOHTTPCompression", "NIOPosix", "NIOSOCKS", "NIOSSL",
+            "ClientTLS", "Files", "ManagementModel", "MessagesModel", "POSIX", "Proxy", "AsyncHTTPClient", "Logging",
+            "NIOCore", "NIOHTTP1", "NIOHTTPCompression", "NIOPosix", "NIOSOCKS", "NIOSSL",
         ], flags: small),
     module(
-        "Client/AMQPClient", ["AMQP", "Proxy", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSOCKS", "NIOSSL"],
+        "Client/AMQPClient",
+        ["AMQP", "ClientTLS", "Files", "Proxy", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSOCKS", "NIOSSL"],
         flags: hot),
-    module("Client/Config", ["Basics", "Proxy", "Subprocess", "SystemPackage", "Yams"], flags: small),
+    module("Client/Config", ["Basics", "Files", "Proxy", "Subprocess", "SystemPackage", "Yams"], flags: small),
+    module("Client/ClientTLS", ["Files", "NIOSSL"]),
     module("Client/Proxy", []),
 ]
 
@@ -168,8 +171,8 @@ let broker: [Target] = [
     module(
         "Broker/ManagementServer",
         [
-            "Auth", "ManagementModel", "POSIX", "ServerTLS", "HTTPTypes", "Hummingbird", "HummingbirdCore", "Logging",
-            "NIOCore", "NIOHTTP1", "NIOHTTPTypes", "NIOHTTPTypesHTTP1",
+            "Auth", "Files", "ManagementModel", "POSIX", "ServerTLS", "HTTPTypes", "Hummingbird", "HummingbirdCore",
+            "Logging", "NIOCore", "NIOHTTP1", "NIOHTTPTypes", "NIOHTTPTypesHTTP1",
         ]),
     module(
         "Broker/AMQPServer",
@@ -177,7 +180,7 @@ let broker: [Target] = [
             "Auth", "Engine", "Journal", "ManagementModel", "POSIX", "ServerTLS", "NIOConcurrencyHelpers", "NIOCore",
             "NIOPosix",
         ], flags: hot),
-    module("Broker/ServerTLS", ["Auth", "NIOCore", "NIOSSL", "NIOTLS", "SwiftASN1"]),
+    module("Broker/ServerTLS", ["Auth", "Files", "NIOCore", "NIOSSL", "NIOTLS", "SwiftASN1"]),
     module(
         "Broker/Engine",
         [
@@ -191,7 +194,8 @@ let broker: [Target] = [
 
 /// The vocabulary that the groups above share.
 let model: [Target] = [
-    module("Model/MessagesModel", ["AMQP", "Basics", "ManagementModel", "Pattern", "Topology", "CWarrenZlib"]),
+    module(
+        "Model/MessagesModel", ["AMQP", "Basics", "Files", "ManagementModel", "Pattern", "Topology", "CWarrenZlib"]),
     module("Model/DrillModel", ["ManagementModel"]),
     module("Model/Topology", ["Basics", "ManagementModel"], flags: small + hot),
     module("Model/ManagementModel", ["Basics", "Pattern"], flags: hot),
@@ -201,6 +205,7 @@ let model: [Target] = [
 let support: [Target] = [
     module("Support/Pattern", ["CWarrenPCRE2"]),
     module("Support/Basics", [], flags: hot),
+    module("Support/Files", ["Basics"], flags: hot),
     module("Support/POSIX", []),
     // CRC-32C by the processor's instruction, which Swift has no way to ask for.
     .target(name: "CWarrenJournal", path: "Sources/Support/CWarrenJournal", cSettings: hotC),
@@ -224,9 +229,9 @@ let tests: [Target] = [
         "Console/ConsoleTests",
         [
             "AMQP", "AdminPanels", "Audit", "Basics", "Changes", "ClientPanels", "Cluster", "ClusterPanels", "Config",
-            "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel", "Monitor",
-            "OverviewPanels", "PanelKit", "Pattern", "QueuePanels", "Recording", "Reports", "Terminal", "TestSupport",
-            "Topology",
+            "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "Files", "ManagementModel", "MessagesModel",
+            "Monitor", "OverviewPanels", "PanelKit", "Pattern", "QueuePanels", "Recording", "Reports", "Terminal",
+            "TestSupport", "Topology",
         ], exclude: ["Goldens"]),
     test("Console/TerminalTests", ["POSIX", "Terminal"]),
     test(
@@ -259,7 +264,7 @@ let tests: [Target] = [
         "Client/AMQPClientTests",
         ["AMQP", "AMQPClient", "AMQPServer", "Proxy", "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL"],
         exclude: ["Certificates"]),
-    test("Client/ConfigTests", ["Config", "POSIX", "Proxy"]),
+    test("Client/ConfigTests", ["Config", "Files", "POSIX", "Proxy"]),
     test(
         "Client/ManagementClientTests",
         [
@@ -277,8 +282,8 @@ let tests: [Target] = [
     test(
         "Client/RemoteTests",
         [
-            "Config", "ManagementClient", "ManagementModel", "Proxy", "Remote", "TestSupport", "NIOCore", "NIOPosix",
-            "NIOSSL",
+            "ClientTLS", "Config", "ManagementClient", "ManagementModel", "Proxy", "Remote", "TestSupport", "NIOCore",
+            "NIOPosix", "NIOSSL",
         ]),
     test(
         "Broker/AMQPServerTests",
@@ -295,9 +300,9 @@ let tests: [Target] = [
     test(
         "Broker/ManagementServerTests",
         [
-            "AMQP", "AMQPClient", "AMQPServer", "Auth", "Engine", "LocalCluster", "ManagementClient", "ManagementModel",
-            "ManagementServer", "TestSupport", "HTTPTypes", "Hummingbird", "HummingbirdCore", "NIOCore", "NIOEmbedded",
-            "NIOHTTP1", "NIOPosix",
+            "AMQP", "AMQPClient", "AMQPServer", "Auth", "Engine", "Files", "LocalCluster", "ManagementClient",
+            "ManagementModel", "ManagementServer", "TestSupport", "HTTPTypes", "Hummingbird", "HummingbirdCore",
+            "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ]),
     test("Broker/RaftTests", ["Basics", "Raft", "TestSupport"], exclude: ["Transcripts"]),
     test("Broker/ServerTLSTests", ["ServerTLS", "TestSupport", "NIOCore", "NIOEmbedded", "SwiftASN1"]),

@@ -27,10 +27,14 @@ extension [AMQPURI] {
                 management: management)
         }
         for uri in self {
+            if uri.virtualHost.isEmpty {
+                throw Failure(
+                    "--uri: a URI that ends in / names the empty vhost; leave the / out for the vhost /", .usage)
+            }
             let lock = Lock(name: uri.host, isLoopback: HostName(uri.host).isLoopback)
             if let reason = lock.refusal(unlock: unlock) { throw Failure(reason, .notPermitted) }
         }
-        for warning in compactMap(\.verificationWarning) { Main.warn(warning) }
+        for warning in flatMap(\.warnings) { Main.warn(warning) }
     }
 }
 

@@ -5,6 +5,7 @@ import WarrenBasics
 import WarrenChanges
 import WarrenConfig
 import WarrenEngine
+import WarrenFiles
 import WarrenManagementModel
 import WarrenRemote
 
@@ -165,7 +166,9 @@ struct AuditCommand: AsyncParsableCommand, LoggingCommand {
         let path = try StandardStream.path(toRead: file)
         let snapshot: BrokerSnapshot
         do throws(EndpointError) {
-            snapshot = BrokerSnapshot(try DefinitionsSource.read(file: path).definitions, file: path, vhost: vhost)
+            let source = try DefinitionsSource.read(file: path)
+            if let note = source.noteOnUnknownKeys { Main.warn(note) }
+            snapshot = BrokerSnapshot(source.definitions, file: path, vhost: vhost)
         } catch {
             guard case .notBegun(_, let reason) = error else { throw error.failure }
             throw Failure("--file: \(reason)", .usage)
@@ -180,25 +183,7 @@ struct AuditCommand: AsyncParsableCommand, LoggingCommand {
 
     private func ignoreList() throws -> IgnoreList {
         guard let ignore = try ignore.map(StandardStream.path(toRead:)) else { return IgnoreList() }
-        guard FileManager.default.fileExists(atPath: ignore) else {
-            throw Failure("--ignore \(ignore): there is no such file", .usage)
-        }
-        do {
-            let handle = try FileHandle(forReadingFrom: URL(filePath: ignore))
-            // Read one byte more than the limit, to detect a file that is too large.
-            let data = try handle.read(upToCount: Self.maxIgnoreFileSize + 1) ?? Data()
-            guard data.count <= Self.maxIgnoreFileSize else {
-                throw Failure("--ignore \(ignore): it is larger than 1 MiB", .usage)
-            }
-            return try IgnoreList(String(decoding: data, as: UTF8.self))
-        } catch let problem as IgnoreList.Problem {
-            throw Failure("--ignore \(ignore): \(problem)", .usage)
-        } catch let failure as Failure {
-            throw failure
-        } catch {
-            throw Failure("--ignore \(ignore): \(error.systemReason)", .usage)
-        }
+        let text = try Failure.reading("--ignore") { try TextFile.read(ignore) }
+        return try Failure.reading("--ignore \(ignore)") { try IgnoreList(text) }
     }
-
-    private static let maxIgnoreFileSize = 1 << 20
 }

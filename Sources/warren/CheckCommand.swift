@@ -5,6 +5,7 @@ import WarrenChanges
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenDiagnosis
+import WarrenFiles
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMonitor

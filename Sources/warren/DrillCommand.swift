@@ -3,8 +3,10 @@ import Foundation
 import WarrenAMQPClient
 import WarrenBasics
 import WarrenChanges
+import WarrenClientTLS
 import WarrenDrillModel
 import WarrenDrills
+import WarrenFiles
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessages

@@ -1,8 +1,10 @@
 import ArgumentParser
 import Foundation
+import WarrenClientTLS
 import WarrenConfig
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenProxy
 import WarrenRemote
 
 /// The options that name a remote broker.
@@ -24,10 +26,7 @@ struct EndpointOptions: ParsableArguments {
         help: ArgumentHelp("Same as the address argument; one per node.", valueName: "address", visibility: .hidden))
     var addresses: [String] = []
 
-    @Option(
-        help: ArgumentHelp("A broker saved in config.yaml; :context adds one.", valueName: "name"),
-        completion: .custom(contextNames))
-    var context: String?
+    @OptionGroup var contextOption: ContextOption
 
     @Option(
         help: ArgumentHelp("Only this vhost; defaults to the context's vhost.", valueName: "name"))
@@ -55,11 +54,7 @@ struct EndpointOptions: ParsableArguments {
     @Option(name: .customLong("metrics"), help: ArgumentHelp("Each node's Prometheus URL, or off.", valueName: "url"))
     var metricsAddresses: [String] = []
 
-    /// What a shell offers for `--context`; nothing if the file is invalid, which the command itself will report.
-    @Sendable private static func contextNames(_: [String], _: Int, prefix: String) -> [String] {
-        let file = try? ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment)
-        return (file?.contexts ?? []).map(\.name).filter { $0.hasPrefix(prefix) }
-    }
+    var context: String? { contextOption.name }
 
     /// Whether a remote broker was specified, by its context or by an address.
     var namesBroker: Bool { context != nil || !addresses.isEmpty }
@@ -72,9 +67,7 @@ struct EndpointOptions: ParsableArguments {
     func brokerLabel(adding words: [String]) -> String {
         if let context { return context }
         guard let address = (addresses + words).min() else { return "localhost" }
-        // Remove the user and the password. The match begins at the last `//`, or at the start if there is none, and ends
-        // at the last `@`. Only the captured `//` is kept.
-        return address.replacing(/(^|\/\/)(?!.*\/\/).*@/) { match in match.1 }
+        return address.withoutLogin
     }
 
     /// The first given option that applies only to a remote broker; nil if there is none.

@@ -1,6 +1,7 @@
 import Foundation
 import WarrenConfig
 import WarrenConsoleApp
+import WarrenFiles
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenRemote

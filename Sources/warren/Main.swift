@@ -22,8 +22,7 @@ enum Main {
         let opensScreen = parsedCommand is any ConsoleHost && Screen.isAvailable
         // Block the signals before any thread starts, so that only the screen receives them.
         if opensScreen { Screen.blockSignals() }
-        let isWatcher = parsedCommand is WatchCommand || parsedCommand is RecordCommand
-        if opensScreen || isWatcher { keepMemorySmall() }
+        if opensScreen || parsedCommand is WatchCommand { keepMemorySmall() }
         let command = SendableCommand(parsedCommand)
         let commandEnded = DispatchSemaphore(value: 0)
         Task.detached {

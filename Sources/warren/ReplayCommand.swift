@@ -34,7 +34,7 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
             "A file written by --record or ctrl-w, - for standard input, or a broker's address.", valueName: "file"),
         completion: .file())
     var source: String?
-    @Option(help: ArgumentHelp("Report on the history of this context.", valueName: "name")) var context: String?
+    @OptionGroup var context: ContextOption
     @Flag(help: "Print the incident as Markdown. The default without a terminal.") var report = false
     @Option(
         help: ArgumentHelp("Begin the report at this time of day, such as 14:02 or 14:02:10.", valueName: "time"),
@@ -51,13 +51,13 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     }
 
     func validate() throws {
-        if (source == nil) == (context == nil) {
+        if (source == nil) == (context.name == nil) {
             throw ValidationError("specify one of FILE, ADDRESS and --context NAME")
         }
     }
 
     func run() async throws {
-        guard let source else { return try printReport(onFirstOf: [context].compactMap { $0 }) }
+        guard let source else { return try printReport(onFirstOf: [context.name].compactMap { $0 }) }
         let isAddress = Operands.isAddress(source) && !FileManager.default.fileExists(atPath: source)
         guard isAddress else { return try await replay(source) }
         let urls = try Failure.reading("ADDRESS") {

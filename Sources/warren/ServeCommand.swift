@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import Logging
 import WarrenAMQPServer
+import WarrenClientTLS
 import WarrenJournal
 import WarrenLocalCluster
 import WarrenManagementServer

@@ -1,5 +1,6 @@
 import Foundation
 import WarrenConfig
+import WarrenFiles
 
 /// `-` in place of a file's name: standard input or standard output.
 enum StandardStream {

@@ -16,7 +16,7 @@ struct WarrenCommand: AsyncParsableCommand {
         version: Build.version,
         subcommands: [
             ConsoleCommand.self, DemoCommand.self, ServeCommand.self, QueuesCommand.self, SnapshotCommand.self,
-            WatchCommand.self, RecordCommand.self,
+            WatchCommand.self,
             ReplayCommand.self, DefinitionsCommand.self, MessagesCommand.self,
             CheckCommand.self, AuditCommand.self, DrillCommand.self, PerfCommand.self,
         ], defaultSubcommand: ConsoleCommand.self)

@@ -89,33 +89,3 @@ struct ListenAddress: Decodable {
         self.port = Int(port)
     }
 }
-
-/// `warren record`, which scripts from before version 0.6 call. It is `warren watch --record`, except that it notifies
-/// no one, keeps no history, and ends on a failure.
-struct RecordCommand: AsyncParsableCommand, LoggingCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "record", abstract: "Write what the console sees to a file.",
-        discussion: "Use 'warren watch --record FILE' instead, which also outlasts a refused login and a full disk.",
-        shouldDisplay: false)
-    static let helpPage = HelpPage(examples: ["warren record night.jsonl.gz localhost": "record until ctrl-c"])
-
-    @Argument(help: "The file to create; - is standard output.", completion: .file()) var file: String
-    @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
-    @OptionGroup var remote: EndpointOptions
-    @OptionGroup var watching: WatchOptions
-    @OptionGroup var logging: LogOptions
-
-    func validate() throws {
-        if Operands.isAddress(file) { throw ValidationError("FILE is missing; the arguments are FILE [ADDRESS]") }
-        try WatchOptions.validate(recording: file)
-    }
-
-    func run() async throws {
-        try await remote.adding(addresses, for: watching.use).withTarget { target in
-            var settings = try watching.settings(for: target, recordingTo: file)
-            settings.endsOnFailure = true
-            let watcher = WatchOptions.watcher(settings, isRecordingToOutput: file == StandardStream.name)
-            try await WatchOptions.run(watcher, settings, on: target)
-        }
-    }
-}

@@ -11,7 +11,7 @@ import WarrenMonitor
 import WarrenRecording
 import WarrenRemote
 
-/// What `warren watch` and `warren record` share.
+/// The options of `warren watch` for its recording and its probe.
 struct WatchOptions: ParsableArguments {
     private static let bytesPerMegabyte = 1_000_000
 
@@ -46,6 +46,7 @@ struct WatchOptions: ParsableArguments {
             settings.probe = (target.probe, QueueID(vhost: target.vhost ?? "/", name: ConfirmProbe.name()))
         }
         settings.vhost = target.vhost
+        settings.isReadOnly = target.context?.isReadOnly == true
         settings.interval = target.context?.refresh ?? settings.interval
         settings.diagnosis = target.diagnosisOptions
         settings.lossyQueues = target.context?.lossyQueues ?? []

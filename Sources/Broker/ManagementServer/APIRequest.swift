@@ -1,3 +1,4 @@
+internal import WarrenFiles
 internal import WarrenManagementModel
 
 #if canImport(FoundationEssentials)
@@ -109,7 +110,7 @@ struct APIRequest: Sendable {
         // Reject UTF-16 and UTF-32, which the decoder accepts but `JSONExtent` would measure wrongly. They contain zero
         // bytes, which JSON in UTF-8 never does.
         guard !body.contains(0) else { throw .bad("not_json") }
-        let extent = JSONExtent(body)
+        let extent = JSONExtent(Data(body))
         guard extent.values <= maxValues else { throw .bad("more than \(maxValues) values") }
         guard extent.depth <= JSONExtent.maxDepth else { throw .bad("nested more than \(JSONExtent.maxDepth) deep") }
     }

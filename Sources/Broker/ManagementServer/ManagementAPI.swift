@@ -144,7 +144,11 @@ struct ManagementAPI: Sendable {
     }
 
     func connectionsOfUser(_ request: APIRequest) async throws -> APIReply {
-        try .list(try await connections(ofUser: try request.parameter("user")), request.query, name: \.name)
+        let user = try request.parameter("user")
+        if let account, account.user.name.exact != user.exact {
+            try await authorize(account, for: .monitoring, vhost: nil)
+        }
+        return try .list(try await connections(ofUser: user), request.query, name: \.name)
     }
 
     func closeConnectionsOfUser(_ request: APIRequest) async throws -> APIReply {

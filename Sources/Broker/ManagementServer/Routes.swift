@@ -65,12 +65,12 @@ extension ManagementAPI {
 
         APIRoute(.get, "/api/policies", policies),
         APIRoute(.get, "/api/policies/:vhost", policies),
-        APIRoute(.get, "/api/policies/:vhost/:name", policy),
+        APIRoute(.get, "/api/policies/:vhost/:name", policy, needs: .policymaker),
         APIRoute(.put, "/api/policies/:vhost/:name", setPolicy, needs: .policymaker),
         APIRoute(.delete, "/api/policies/:vhost/:name", clearPolicy, needs: .policymaker),
         APIRoute(.get, "/api/operator-policies", operatorPolicies),
         APIRoute(.get, "/api/operator-policies/:vhost", operatorPolicies),
-        APIRoute(.get, "/api/operator-policies/:vhost/:name", operatorPolicy),
+        APIRoute(.get, "/api/operator-policies/:vhost/:name", operatorPolicy, needs: .policymaker),
         APIRoute(.put, "/api/operator-policies/:vhost/:name", setOperatorPolicy, needs: .administrator),
         APIRoute(.delete, "/api/operator-policies/:vhost/:name", clearOperatorPolicy, needs: .administrator),
 
@@ -100,8 +100,8 @@ extension ManagementAPI {
         APIRoute(.get, "/api/vhost-limits/:vhost", vhostLimits, needs: .managementOrMonitoring),
         APIRoute(.put, "/api/vhost-limits/:vhost/:name", setLimit, needs: .administrator),
         APIRoute(.delete, "/api/vhost-limits/:vhost/:name", clearLimit, needs: .administrator),
-        APIRoute(.get, "/api/user-limits", userLimits),
-        APIRoute(.get, "/api/user-limits/:user", userLimits),
+        APIRoute(.get, "/api/user-limits", userLimits, needs: .administrator),
+        APIRoute(.get, "/api/user-limits/:user", userLimits, needs: .administrator),
         APIRoute(.put, "/api/user-limits/:user/:name", setLimit, needs: .administrator),
         APIRoute(.delete, "/api/user-limits/:user/:name", clearLimit, needs: .administrator),
 

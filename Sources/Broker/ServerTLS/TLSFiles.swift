@@ -1,6 +1,7 @@
 internal import Foundation
 internal import NIOCore
 internal import NIOSSL
+internal import WarrenFiles
 
 /// A file of ``TLSOptions`` cannot be used.
 package struct TLSFileError: Error, Hashable, CustomStringConvertible {
@@ -12,8 +13,6 @@ package struct TLSFileError: Error, Hashable, CustomStringConvertible {
 
 /// The contents of the files of ``TLSOptions`` at one moment, checked and ready for connections.
 struct TLSFiles: Sendable {
-    /// The maximum size of a file. For comparison, a bundle of all public certificate authorities takes 0.25 MiB.
-    static let maxBytes = 4 << 20
     /// For TLS 1.2: only suites with forward secrecy and authenticated encryption (RFC 9325 §4.2).
     private static let cipherSuites = "ECDH+AESGCM:ECDH+CHACHA20"
     /// How long a close waits for the client's `close_notify`. The wait is short because it is optional (RFC 8446
@@ -101,7 +100,8 @@ struct TLSFiles: Sendable {
 
     /// The first line of the passphrase file, without its line break.
     private static func passphrase(in path: String) throws(TLSFileError) -> [UInt8] {
-        let line = try read(path, "passphrase").prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
+        let text = try reading("passphrase") { () throws(FileError) in try TextFile.read(path, allowsPipe: false) }
+        let line = text.utf8.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
         // SwiftNIO SSL accepts no other characters.
         guard line.allSatisfy(Unicode.ASCII.isASCII) else {
             throw TLSFileError("the passphrase in \(path) is not ASCII. Encrypt the key with a passphrase that is")
@@ -109,26 +109,14 @@ struct TLSFiles: Sendable {
         return Array(line)
     }
 
-    /// Reads a file, and throws if it is empty or too large. `role` names the file in errors.
+    /// Runs `read`, and names the file's `role` in its error.
+    private static func reading<Value>(_ role: String, _ read: () throws(FileError) -> Value) throws(TLSFileError)
+        -> Value
+    {
+        do { return try read() } catch { throw TLSFileError("the \(role) file cannot be used: \(error)") }
+    }
+
     private static func read(_ path: String, _ role: String) throws(TLSFileError) -> [UInt8] {
-        func failure(_ reason: String) -> TLSFileError { TLSFileError("the \(role) file \(path) \(reason)") }
-        // Without O_NONBLOCK, opening a pipe would wait for its writer.
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        guard descriptor >= 0 else { throw failure("cannot be read: \(String(cString: strerror(errno)))") }
-        let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-        var status = stat()
-        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            throw failure("is no regular file")
-        }
-        let data: Data?
-        do {
-            // One byte more than the limit is enough to tell that the file is too large.
-            data = try file.read(upToCount: maxBytes + 1)
-        } catch {
-            throw failure("cannot be read: \(error.localizedDescription)")
-        }
-        guard let data, !data.isEmpty else { throw failure("is empty") }
-        guard data.count <= maxBytes else { throw failure("is larger than \(maxBytes >> 20) MiB") }
-        return Array(data)
+        try reading(role) { () throws(FileError) in try PEMFile.read(path, allowsPipe: false) }
     }
 }

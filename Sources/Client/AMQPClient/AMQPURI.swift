@@ -45,6 +45,8 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
     package var tls: TLS?
     /// Whether the broker takes the user from the client's certificate (`auth_mechanism=external`).
     package var hasExternalLogin = false
+    /// Whether the password was part of the URI, which other users can see in a list of processes.
+    private var hasWrittenPassword = false
     /// The proxy to connect through, as `ProxyRules` has chosen it for the host; nil for a direct connection.
     package var proxy: ProxyServer?
     /// Callbacks that can prevent a connection from being opened, and that supply fresh tokens while it is open.
@@ -77,6 +79,7 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
         self.init(
             host: host, port: port, user: url.user ?? user, password: url.password ?? password,
             virtualHost: virtualHost, tls: usesTLS ? TLS() : nil)
+        hasWrittenPassword = url.password != nil
         for item in url.queryItems ?? [] { try applyQueryParameter(item.name, item.value ?? "") }
     }
 
@@ -111,11 +114,18 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
         self.tls = tls
     }
 
-    /// What to tell the user if the URI switches off the verification of the broker's certificate; otherwise nil.
-    package var verificationWarning: String? {
-        guard tls?.verifies == false else { return nil }
-        return "verify_none accepts any certificate for \(self), so an impostor could read the password and the "
-            + "messages; use cacertfile instead"
+    /// How the URI exposes the password, for the user.
+    package var warnings: [String] {
+        var warnings: [String] = []
+        if hasWrittenPassword {
+            warnings.append("the password in the URI of \(self) shows in process lists; set WARREN_PASSWORD instead")
+        }
+        if tls?.verifies == false {
+            warnings.append(
+                "verify_none accepts any certificate for \(self), so an impostor could read the password and the "
+                    + "messages; use cacertfile instead")
+        }
+        return warnings
     }
 
     /// Host and port, without credentials.

@@ -32,7 +32,7 @@ package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         case .badTLS(let reason): "TLS cannot be used: \(reason)"
         case .unreachable(let reason), .proxyFailed(let reason): "no connection: \(reason)"
         case .untrustedCertificate:
-            "no connection: the broker's certificate is not signed by a known CA; specify its CA with cacertfile"
+            "no connection: the broker's certificate has expired or is not signed by a known CA; specify its CA with cacertfile"
         case .wrongHost(let details): "no connection: the broker's certificate is for another host: \(details)"
         case .refused(let code, let text): "the broker refused with \(code): \(text)"
         case .otherCluster(let name): "the broker belongs to another cluster, \(name)"

@@ -1,5 +1,7 @@
 internal import NIOCore
 internal import NIOSSL
+internal import WarrenClientTLS
+internal import WarrenFiles
 internal import WarrenProxy
 
 extension AMQPURI.TLS {
@@ -29,42 +31,24 @@ extension AMQPURI.TLS {
                     : channel.eventLoop.makeFailedFuture(NIOSSLExtraError.failedToValidateHostname)
             }
         } catch {
-            throw .badTLS("certfile and keyfile do not match, or '\(name)' is not a host name: \(error)")
+            throw .badTLS("SSL_CERT_FILE cannot be read, or '\(name)' is not a host name: \(error)")
         }
     }
 
     /// Builds the TLS configuration from these options, which includes reading the certificates and the key.
     private func makeConfiguration(isProxied: Bool) throws(ClientError) -> TLSConfiguration {
-        var configuration = TLSConfiguration.makeClientConfiguration()
+        var configuration: TLSConfiguration
+        do {
+            configuration = try ClientTLSFiles(authorities: authorities, certificate: certificate, key: key)
+                .configuration()
+        } catch {
+            throw .badTLS(error.description)
+        }
         // Through a proxy, the built-in check would compare the certificate with the proxy's address. So it is switched
         // off, and `handler(host:isProxied:)` checks the broker's name itself.
         if isProxied { configuration.certificateVerification = .noHostnameVerification }
         if !verifies { configuration.certificateVerification = .none }
-        if let authorities {
-            configuration.trustRoots = .certificates(try certificates(in: authorities, "cacertfile"))
-        }
-        if let certificate {
-            configuration.certificateChain = try certificates(in: certificate, "certfile").map { .certificate($0) }
-        }
-        if let key {
-            configuration.privateKey = .privateKey(
-                try read(key, "keyfile") { try NIOSSLPrivateKey(file: key, format: .pem) })
-        }
         return configuration
-    }
-
-    /// Reads the certificates in a PEM file, and throws if there are none. `parameter` names the file in errors.
-    private func certificates(in file: String, _ parameter: String) throws(ClientError) -> [NIOSSLCertificate] {
-        let parsedCertificates = try read(file, parameter) { try NIOSSLCertificate.fromPEMFile(file) }
-        guard !parsedCertificates.isEmpty else { throw .badTLS("\(parameter) \(file) contains no certificate") }
-        return parsedCertificates
-    }
-
-    /// Runs `load`, which reads a PEM file. If that fails, the error names the file and the URI parameter that set it.
-    private func read<Value>(_ file: String, _ parameter: String, _ load: () throws -> Value) throws(ClientError)
-        -> Value
-    {
-        do { return try load() } catch { throw .badTLS("\(parameter) \(file) cannot be read as PEM: \(error)") }
     }
 }
 

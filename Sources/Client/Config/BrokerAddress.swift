@@ -50,7 +50,9 @@ extension BrokerAddress {
     /// then over HTTP only if `allowsInsecure` is true.
     ///
     /// - Throws: If the text is not the address of a management API.
-    package init(_ text: String, allowsInsecure: Bool) throws(Invalid) {
+    package init(_ typedText: String, allowsInsecure: Bool) throws(Invalid) {
+        // The address of a page of the management UI names the same broker.
+        let text = typedText.trimmingCharacters(in: .whitespacesAndNewlines).replacing(/\/#\/.*$/, with: "")
         let pieces = text.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
         let scheme = pieces.count == 2 ? pieces[0].lowercased() : nil
         let afterScheme = pieces.last ?? ""
@@ -102,7 +104,7 @@ extension BrokerAddress {
                 description: "an address cannot contain a login; use --user, and Warren asks for the password")
         }
         let (host, port) = try Self.split(authority)
-        let hasPath = text.dropFirst(authority.count).contains { $0 != "/" }
+        let hasPath = text.dropFirst(authority.count).wholeMatch(of: /\/*(api\/*)?/) == nil
         guard !hasPath else {
             throw Invalid(
                 description:

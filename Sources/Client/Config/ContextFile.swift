@@ -1,5 +1,6 @@
 import Foundation
 import WarrenBasics
+package import WarrenFiles
 import WarrenProxy
 import Yams
 
@@ -68,7 +69,7 @@ package struct ContextFile: Sendable {
         if path == nil, !FileManager.default.fileExists(atPath: filePath) {
             return ContextFile(contexts: [], file: filePath)
         }
-        let text = try YAMLFile.text(of: file)
+        let text = try TextFile.read(filePath)
         // If the mode is unknown, treat the file as readable by others.
         let mode = try? FileManager.default.attributesOfItem(atPath: filePath)[.posixPermissions] as? Int
         return try parse(text, file: file, mode: mode ?? 0o777, home: environment["HOME"])
@@ -125,11 +126,18 @@ package struct ContextFile: Sendable {
     /// - Throws: If no context has this name. The error lists the known names.
     package func context(named name: String) throws(FileError) -> Context {
         if let context = contexts.first(where: { $0.name == name }) { return context }
-        let names = contexts.map(\.name).joined(separator: ", ")
-        throw FileError(
-            file: file,
-            reason: "there is no context '\(name)'"
-                + (names.isEmpty ? "; the file has no contexts" : "; the contexts are \(names)"))
+        throw FileError(file: file, reason: "there is no context '\(name)'; \(offer)")
+    }
+
+    /// What the file has instead of a context that was not found.
+    private var offer: String {
+        if !contexts.isEmpty { return "the contexts are " + contexts.map(\.name).joined(separator: ", ") }
+        if FileManager.default.fileExists(atPath: file) { return "the file has no contexts" }
+        let lookalike = URL(filePath: file).deletingPathExtension().appendingPathExtension("yml")
+        guard FileManager.default.fileExists(atPath: lookalike.path(percentEncoded: false)) else {
+            return "the file does not exist"
+        }
+        return "the file does not exist, so rename \(lookalike.lastPathComponent) to it"
     }
 }
 
@@ -351,18 +359,18 @@ private struct ContextReader {
 
     private func lossyQueues() throws(FileError) -> [String] {
         guard let node = given["lossy_queues"] else { return [] }
-        guard let texts = yaml.texts(of: node) else {
+        guard let names = try yaml.names(of: node, at: path + ".lossy_queues") else {
             throw yaml.error(node, path + ".lossy_queues", "the name of a queue or a list of them is expected")
         }
-        return texts.map(\.text)
+        return names
     }
 
     private func acceptedRisks() throws(FileError) -> [AcceptedRisk] {
         guard let node = given["accept"] else { return [] }
         let error = yaml.error(node, path + ".accept", "use a list of " + AcceptedRisk.expected())
-        guard let texts = yaml.texts(of: node) else { throw error }
-        return try texts.map { item throws(FileError) in
-            guard let risk = AcceptedRisk(item.text) else { throw error }
+        guard let names = try yaml.names(of: node, at: path + ".accept") else { throw error }
+        return try names.map { name throws(FileError) in
+            guard let risk = AcceptedRisk(name) else { throw error }
             return risk
         }
     }
@@ -382,17 +390,12 @@ private struct ContextReader {
 
     private func patience() throws(FileError) -> Double? {
         guard let node = given["patience"] else { return nil }
-        guard let seconds = node.float, Context.patienceRange.contains(seconds) else {
-            throw yaml.error(node, path + ".patience", "use 2 to 300 seconds")
-        }
-        return seconds
+        return try yaml.seconds(node, at: path + ".patience", in: Context.patienceRange)
     }
 
     private func refresh() throws(FileError) -> Duration? {
         guard let node = given["refresh"] else { return nil }
-        guard let seconds = node.float, Self.refreshSeconds.contains(seconds) else {
-            throw yaml.error(node, path + ".refresh", "use 0.5 to 60 seconds")
-        }
+        let seconds = try yaml.seconds(node, at: path + ".refresh", in: Self.refreshSeconds)
         return .milliseconds(Int((seconds * 1000).rounded()))
     }
 }

@@ -1,3 +1,5 @@
+import WarrenBasics
+
 /// Protects a broker from accidental changes. While the lock is closed, nothing can be changed there.
 ///
 /// Brokers on other machines start locked. The user unlocks one by typing its name.
@@ -31,7 +33,7 @@ package struct Lock: Hashable, Sendable {
 
     /// Why a command must not change the broker; nil if it may. `unlock` lists the names given with `--unlock`.
     package func refusal(unlock: [String]) -> String? {
-        closes && !unlock.contains(name) ? "\(name) is locked; add --unlock \(name)" : nil
+        closes && !unlock.contains(name) ? "\(name) is locked; add --unlock \(name.shellWord)" : nil
     }
 
     /// The time left until the lock closes again; `nil` if it is closed already or never closes.

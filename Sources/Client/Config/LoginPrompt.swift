@@ -1,4 +1,5 @@
 import Foundation
+import WarrenFiles
 
 /// Prompts for a login at the terminal, while the full-screen console is not open. Prompts go to standard error.
 package enum LoginPrompt {

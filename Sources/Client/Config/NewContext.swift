@@ -1,4 +1,6 @@
 import Foundation
+import WarrenBasics
+package import WarrenFiles
 import Yams
 
 /// A context to add to the user's file. It has no password.
@@ -38,7 +40,7 @@ package struct NewContext: Hashable, Sendable {
         let path = file.path(percentEncoded: false)
         let mode = (try? FileManager.default.attributesOfItem(atPath: path))?[.posixPermissions] as? Int
         let isNewFile = mode == nil
-        let text = try added(to: isNewFile ? "" : YAMLFile.text(of: file), file: file)
+        let text = try added(to: isNewFile ? "" : TextFile.read(path), file: file)
         guard isNewFile || FileManager.default.isWritableFile(atPath: path) else {
             throw FileError(file: path, reason: "the file is read-only")
         }
@@ -157,7 +159,7 @@ package struct NewContext: Hashable, Sendable {
     private static func quoted(_ text: String) -> String {
         let isPlainWord = text.wholeMatch(of: /[A-Za-z][A-Za-z0-9._\/-]*/) != nil
         if isPlainWord { return text }
-        let escapedText = text.replacing("'", with: "''")
+        let escapedText = text.replacingScalars { $0 == "'" ? "''" : nil }
         return "'\(escapedText)'"
     }
 

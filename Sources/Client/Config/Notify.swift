@@ -1,3 +1,5 @@
+import WarrenFiles
+import WarrenProxy
 import Yams
 
 /// How the console and `warren watch` notify the user of a new problem. This is the `notify` section of the configuration.
@@ -20,12 +22,23 @@ package struct Notify: Hashable, Sendable {
     package var sendsEnds = false
 
     /// The environment variables that hold passwords or tokens. They are hidden from the command.
-    package var secretVariables: Set<String> = ["WARREN_PASSWORD"]
+    package var secretVariables: Set<String> = ["WARREN_PASSWORD", "WARREN_FROM_PASSWORD"]
 
     /// The default, which only rings the bell.
     package init() {}
 
     package var isOn: Bool { ringsBell || !command.isEmpty }
+
+    /// The changes that keep Warren's passwords out of the command's environment; nil removes a variable. A proxy keeps
+    /// its address and loses its login.
+    package func changesHidingSecrets(in environment: [String: String]) -> [String: String?] {
+        var changes: [String: String?] = [:]
+        for (name, address) in environment where ProxyRules.addressVariables.contains(name.lowercased()) {
+            changes[name] = address.withoutLogin
+        }
+        for name in secretVariables { changes.updateValue(nil, forKey: name) }
+        return changes
+    }
 }
 
 extension Notify {
@@ -50,10 +63,7 @@ extension Notify {
         }
         if let node = fields["ended"] { sendsEnds = try yaml.flag(node, at: "notify.ended") }
         if let node = fields["timeout"] {
-            guard let seconds = node.float, Self.timeoutSeconds.contains(seconds) else {
-                throw yaml.error(node, "notify.timeout", "use 1 to 30 seconds")
-            }
-            timeout = .seconds(seconds)
+            timeout = .seconds(try yaml.seconds(node, at: "notify.timeout", in: Self.timeoutSeconds))
         }
     }
 }

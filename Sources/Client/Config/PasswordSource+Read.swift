@@ -1,4 +1,5 @@
 import Foundation
+import WarrenFiles
 
 /// Why a password could not be read. Never contains any part of the password.
 package struct PasswordError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -48,7 +49,7 @@ extension PasswordSource {
         let source = PasswordSource.file(path)
         let text: String
         do throws(FileError) {
-            text = try YAMLFile.text(of: URL(filePath: path))
+            text = try TextFile.read(path)
         } catch let failure {
             throw source.error(secret, failure.reason)
         }
@@ -93,7 +94,7 @@ extension PasswordSource {
         var line = data.prefix { $0 != UInt8(ascii: "\n") }
         if line.last == UInt8(ascii: "\r") { line.removeLast() }
         guard !line.isEmpty else { throw error(secret, "its first line is empty") }
-        guard line.count <= secret.maxLength, let password = String(data: line, encoding: .utf8) else {
+        guard line.count <= secret.maxLength, let password = TextFile.text(of: line) else {
             throw error(secret, "its first line is not UTF-8 text of at most \(secret.maxLength) bytes")
         }
         return password

@@ -1,6 +1,7 @@
 import Foundation
 import Subprocess
 import Synchronization
+import WarrenFiles
 import WarrenProxy
 
 #if canImport(System)

@@ -1,4 +1,5 @@
 package import Foundation
+import WarrenFiles
 
 extension URL {
     /// Appends JSON lines to a file that only its owner may read. It makes one `write` in
@@ -19,7 +20,7 @@ extension URL {
             at: deletingLastPathComponent(), withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        let data = try lines.flatMap { try encoder.encode($0) + [UInt8(ascii: "\n")] }
+        let data = try lines.flatMap { try encoder.encodePrintably($0) + [UInt8(ascii: "\n")] }
         let descriptor = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw failure("open") }
         defer { close(descriptor) }

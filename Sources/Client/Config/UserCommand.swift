@@ -1,6 +1,7 @@
 import Foundation
 import Subprocess
 import Synchronization
+import WarrenFiles
 
 #if canImport(System)
     import System
@@ -69,7 +70,7 @@ package struct UserCommand: Sendable {
         detached.withLock { for leader in $0 { kill(-leader, SIGKILL) } }
     }
 
-    /// Runs the command and returns its output, at most ``YAMLFile/maxSize`` bytes. Cancelling the caller does not end
+    /// Runs the command and returns its output, at most `TextFile.defaultMaxBytes` bytes. Cancelling the caller does not end
     /// the command.
     ///
     /// - Throws: If the command cannot be started, fails, or exceeds the limit.
@@ -104,7 +105,7 @@ package struct UserCommand: Sendable {
     /// Describes for the user why a command could not be started, or why its output could not be collected.
     private static func reason(of error: any Error) -> String {
         guard let error = error as? SubprocessError else { return "cannot be run: \(error)" }
-        if error.code == .outputLimitExceeded { return "its output is larger than \(YAMLFile.maxSize) bytes" }
+        if error.code == .outputLimitExceeded { return "its output is larger than \(TextFile.defaultMaxBytes) bytes" }
         var cause = error.underlyingError
         if cause == nil, error.code == .executableNotFound { cause = .noSuchFileOrDirectory }
         return "cannot be run: \(cause?.description ?? error.description)"
@@ -117,7 +118,7 @@ package struct UserCommand: Sendable {
         let source: any InputProtocol = hasTerminal ? FileDescriptorInput.currentStandardInput : Input(text: input)
         let uncapturedOutput: any OutputProtocol =
             hasTerminal ? FileDescriptorOutput.currentStandardOutput : DiscardedOutput.discarded
-        let output = isOutputKept ? BytesOutput.bytes(limit: YAMLFile.maxSize) : uncapturedOutput
+        let output = isOutputKept ? BytesOutput.bytes(limit: TextFile.defaultMaxBytes) : uncapturedOutput
         let errors: any ErrorOutputProtocol =
             hasTerminal || showsErrors ? FileDescriptorOutput.currentStandardError : DiscardedOutput.discarded
         return try await execute(source, output, errors)

@@ -1,10 +1,12 @@
 package import Foundation
+import WarrenBasics
+package import WarrenFiles
 package import Yams
 
 /// A YAML file that reports errors with their line and field.
 package struct YAMLFile {
-    /// The maximum size of a configuration file, in bytes.
-    package static let maxSize = 1 << 20
+    /// How many mappings may be merged into one with `<<`. Aliases could otherwise multiply without bounds.
+    private static let maxMerges = 100
 
     /// What error messages call the file, usually its path.
     package let name: String
@@ -29,28 +31,6 @@ package struct YAMLFile {
         }
     }
 
-    /// The text of a file of at most ``maxSize`` bytes.
-    ///
-    /// - Throws: If the file cannot be read, is larger, or is not UTF-8.
-    package static func text(of file: URL) throws(FileError) -> String {
-        let path = file.path(percentEncoded: false)
-        let data: Data
-        do {
-            let handle = try FileHandle(forReadingFrom: file)
-            defer { try? handle.close() }
-            data = try handle.read(upToCount: maxSize + 1) ?? Data()
-        } catch {
-            throw FileError(file: path, reason: "the file cannot be read: \(error.systemReason)")
-        }
-        guard data.count <= maxSize else {
-            throw FileError(file: path, reason: "the file is larger than \(maxSize) bytes")
-        }
-        guard let text = String(data: data, encoding: .utf8) else {
-            throw FileError(file: path, reason: "the file is not UTF-8 text")
-        }
-        return text
-    }
-
     /// The directory of the user's configuration: `$XDG_CONFIG_HOME/warren`, by default `~/.config/warren`
     /// (https://specifications.freedesktop.org/basedir-spec/latest/); `nil` if there is no home directory.
     package static func folder(_ environment: [String: String]) -> URL? {
@@ -60,13 +40,30 @@ package struct YAMLFile {
         return (config ?? home)?.appending(path: "warren")
     }
 
-    /// The fields of a mapping in the order of the file. `path` (such as "notify") and `expected` (a description of the
-    /// valid fields) are used only in the error.
+    /// The fields of a mapping in the order of the file, followed by those that it merges with `<<` and does not set
+    /// itself. `path` (such as "notify") and `expected` (a description of the valid fields) are used only in the error.
     ///
     /// - Throws: If the node is not a mapping.
     package func fields(of node: Node, at path: String?, expected: String) throws(FileError) -> [Field] {
-        guard let mapping = node.mapping else { throw error(node, path, "fields are expected here: \(expected)") }
-        return mapping.map { Field(name: $0.key.scalar?.string ?? "", key: $0.key, value: $0.value) }
+        var fields: [Field] = []
+        var pending = [node]
+        var mergeCount = 0
+        while let next = pending.popLast() {
+            guard let mapping = next.mapping else { throw error(next, path, "fields are expected here: \(expected)") }
+            for (key, value) in mapping {
+                guard key.scalar?.string == "<<", key.scalar?.style == .plain else {
+                    fields.append(Field(name: key.scalar?.string ?? "", key: key, value: value))
+                    continue
+                }
+                let mergedNodes = value.sequence.map(Array.init) ?? [value]
+                mergeCount += mergedNodes.count
+                guard mergeCount <= Self.maxMerges else {
+                    throw error(key, path, "at most \(Self.maxMerges) mappings can be merged")
+                }
+                pending += mergedNodes.reversed()
+            }
+        }
+        return fields.uniqued(on: \.name)
     }
 
     /// The fields of a mapping by their names.
@@ -94,6 +91,28 @@ package struct YAMLFile {
             texts.append((text, node))
         }
         return texts
+    }
+
+    /// The names in a list, or a single name; nil as for ``texts(of:)``.
+    ///
+    /// - Throws: If the node looks like a list without its brackets.
+    package func names(of node: Node, at path: String) throws(FileError) -> [String]? {
+        if let scalar = node.scalar, scalar.style == .plain, scalar.string.contains(",") {
+            throw error(node, path, "put several names in brackets, as in [a, b], and a name with a comma in quotes")
+        }
+        return texts(of: node)?.map(\.text)
+    }
+
+    /// A time such as `5`, `0.5s` or `2m`, in seconds.
+    ///
+    /// - Throws: If the node is no time, or the time is outside `range`.
+    package func seconds(_ node: Node, at path: String, in range: ClosedRange<Double>) throws(FileError) -> Double {
+        let text = node.scalar?.string ?? ""
+        let number = Double(text.hasSuffix("s") ? text.dropLast() : text[...])
+        guard let seconds = number ?? Int(secondsIn: text).map(Double.init), range.contains(seconds) else {
+            throw error(node, path, String(format: "use %g to %g seconds", range.lowerBound, range.upperBound))
+        }
+        return seconds
     }
 
     /// The value of a Boolean field; false if the field is missing. `path` names the field in the error.

@@ -1,3 +1,4 @@
+package import WarrenFiles
 package import WarrenProxy
 
 /// Why the user's settings for a remote broker cannot be used. No case carries a password.
@@ -11,7 +12,7 @@ package enum ConfigurationError: Error, Hashable, Sendable {
     /// A password would go over plain HTTP to another machine.
     case insecure(address: String)
     /// A file with certificates or a key is missing, or holds something else.
-    case unreadable(file: String)
+    case unreadable(FileError)
     /// The proxy for the address cannot be used.
     case proxy(ProxyError)
 }
@@ -29,8 +30,8 @@ extension ConfigurationError: CustomStringConvertible {
         case .insecure(let address):
             "\(address) is plain http to another machine, which would send the password unencrypted; "
                 + "use https, or allow it with --insecure"
-        case .unreadable(let file):
-            "\(file) cannot be read; give a PEM file, and a key without a passphrase"
+        case .unreadable(let error):
+            error.description
         case .proxy(let error):
             error.description
         }

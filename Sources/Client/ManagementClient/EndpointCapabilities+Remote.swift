@@ -13,7 +13,7 @@ extension EndpointCapabilities {
         if let version = overview.warrenVersion {
             self.init(
                 product: .warren, version: version, statisticsInterval: .seconds(1), sortsAndFilters: true,
-                listsAllNodes: true)
+                listsAllNodes: true, hasPolicies: true)
             countableQueues = overview.objectTotals.queues
             return
         }

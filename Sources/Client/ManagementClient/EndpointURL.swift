@@ -27,7 +27,8 @@ package struct EndpointURL: Hashable, Sendable {
     /// The host in a form that can be compared: in lower case, and without the brackets of an IPv6 address.
     package var hostName: HostName { HostName(host) }
 
-    /// Parses an http or https URL. The default port is 15672 for http (RabbitMQ's management port) and 443 for https.
+    /// Parses an http or https URL. The default port is 15672 for http (RabbitMQ's management port) and 443 for https. An
+    /// "/api" at its end is dropped.
     ///
     /// - Throws: ``ConfigurationError/notAnAddress`` for anything else.
     package init(_ text: String) throws(ConfigurationError) {
@@ -42,6 +43,7 @@ package struct EndpointURL: Hashable, Sendable {
         password = parts.password
         var path = parts.percentEncodedPath
         while path.hasSuffix("/") { path.removeLast() }
+        if path.hasSuffix("/api") { path.removeLast("/api".count) }
         self.path = path
         port = parts.port ?? (isEncrypted ? 443 : 15672)
         address = "\(scheme)://\(host):\(port)\(path)"

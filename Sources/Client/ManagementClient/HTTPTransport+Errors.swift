@@ -15,11 +15,16 @@ import WarrenProxy
 #endif
 
 extension HTTPTransport {
+    /// The reasons of a 401 that say no more than that the login has failed.
+    private static let plainLoginRefusals = ["login failed", "not_authorized", "unauthorized", "status 401"]
+
     /// The error for a reply outside 2xx.
     func failure(of request: Request, _ reply: Reply) -> EndpointError {
         let reason = reason(of: reply)
         switch reply.status {
-        case 401 where Self.isAboutLogin(reason): return .unauthorized(address)
+        case 401 where Self.isAboutLogin(reason):
+            let isTelling = !Self.plainLoginRefusals.contains(reason.lowercased())
+            return .unauthorized(address, reason: isTelling ? reason : nil)
         // RabbitMQ answers 401 instead of 403 if a logged-in user lacks a tag or access to a vhost.
         case 401, 403:
             // If the reason is "User not authorised to access virtual host", the user lacks a permission, not a tag.
@@ -99,7 +104,7 @@ extension HTTPTransport {
         if text.contains("ALERT_UNKNOWN_CA") { return .certificate(.clientCertificateUntrusted) }
         // The other alerts about a certificate: bad, unsupported, revoked, expired and unknown (RFC 8446 §6.2).
         if text.contains(/ALERT_\w*CERTIFICATE/) { return .certificate(.clientCertificateRejected) }
-        if text.contains("failedToLoadPrivateKey") { return .certificate(.clientKeyMismatch) }
+        if text.contains("noSuchFilesystemObject") { return "the file in SSL_CERT_FILE does not exist" }
         if text.contains("failedToValidateHostname") { return .certificate(.wrongHost) }
         return "the TLS handshake failed"
     }

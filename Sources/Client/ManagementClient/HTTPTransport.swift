@@ -59,6 +59,7 @@ final class HTTPTransport: Sendable {
     let limits: RemoteLimits
     let url: EndpointURL
     let proxy: ProxyServer?
+    let tls: TLSConfiguration
     let obstacle: RemoteEndpoint.Obstacle
     /// The login to send; nil if the server needs none, such as a Prometheus endpoint.
     private let credentials: Credentials?
@@ -77,6 +78,7 @@ final class HTTPTransport: Sendable {
         Self.warmUpDecoderOnce
         self.obstacle = obstacle
         self.proxy = proxy
+        self.tls = tls
         self.url = url
         self.limits = limits
         self.credentials = credentials
@@ -91,7 +93,7 @@ final class HTTPTransport: Sendable {
     }
 
     /// The settings that the client for reading and the client for changes share.
-    private static func clientConfiguration(
+    static func clientConfiguration(
         for url: EndpointURL, limits: RemoteLimits, tls: TLSConfiguration, proxy: ProxyServer?
     ) -> HTTPClient.Configuration {
         var configuration = HTTPClient.Configuration()
@@ -180,7 +182,7 @@ final class HTTPTransport: Sendable {
         let scheme = credentials?.token == nil ? "Basic " : "Bearer "
         let reply = try await exchange(request, scheme + sentToken)
         // RabbitMQ also answers 401 if the user lacks a tag or a permission, so the status alone does not tell.
-        let isTokenRefused = reply.status == 401 && failure(of: request, reply) == .unauthorized(address)
+        let isTokenRefused = reply.status == 401 && failure(of: request, reply).isLoginRefused
         guard isTokenRefused, let newToken = try await token.replacing(sentToken) else { return reply }
         return try await exchange(request, scheme + newToken)
     }
@@ -204,7 +206,11 @@ final class HTTPTransport: Sendable {
                 message, client: request.method == .GET ? readClient : changeClient, limits: limits, sink: request.sink)
             outcome = .success(try await run(exchange))
         } catch {
-            outcome = .failure(endpointError(error, of: request))
+            var failure = endpointError(error, of: request)
+            if case .unreachable(_, .certificate(.untrusted), _) = failure {
+                failure = .unreachable(address, reason: .certificate(await reasonForDistrust()))
+            }
+            outcome = .failure(failure)
         }
         Logger.client.request(request, to: address, outcome, after: .now - start)
         return try outcome.get()

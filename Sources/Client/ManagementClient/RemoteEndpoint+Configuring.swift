@@ -72,6 +72,9 @@ extension RemoteEndpoint: Configuring {
             if id.kind == .topicPermission { id.detail = nil }
             let resource = id.kind == .vhost ? "vhost '\(id.vhost)'" : id.description
             try await change(.PUT, id.path, resource, tag: id.kind.tag, body: try await body(of: setting))
+            if case .vhost(let vhost) = setting, vhost.isProtected {
+                try await change(.POST, id.path + "/deletion/protection", resource, body: [String: String]())
+            }
         }
     }
 

@@ -50,14 +50,11 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
         }
     }
 
-    /// Finds out whether a Warren broker has policies, fault injection and a timeline, by requesting the path of each.
+    /// Finds out whether a Warren broker has fault injection and a timeline, by requesting the path of each.
     /// The capabilities of any other product are returned unchanged.
     func probe(_ capabilities: EndpointCapabilities) async throws(EndpointError) -> EndpointCapabilities {
         guard capabilities.has(.warrenAPI) else { return capabilities }
         var capabilities = capabilities
-        // Earlier versions of Warren do not know the path. After any other error, policies may exist.
-        let policiesError = try await refusal(of: "/api/policies")
-        capabilities.hasPolicies = if case .notFound? = policiesError { false } else { true }
         capabilities.injectsFaults = try await refusal(of: Self.faultsPath) == nil
         capabilities.recordsTimeline = try await refusal(of: Self.timelinePath + "?seconds=1") == nil
         return capabilities

@@ -2,6 +2,7 @@ import Logging
 import NIOCore
 import NIOHTTP1
 import Synchronization
+package import WarrenClientTLS
 package import WarrenManagementModel
 package import WarrenProxy
 
@@ -44,7 +45,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// Creates an endpoint. Nothing is sent yet.
     ///
     /// - Throws: ``ConfigurationError/insecure(address:)`` for plain http beyond loopback unless `allowInsecure`,
-    ///   ``ConfigurationError/unreadable(file:)`` for a file of `tls`, and ``ConfigurationError/proxy(_:)``.
+    ///   ``ConfigurationError/unreadable(_:)`` for a file of `tls`, and ``ConfigurationError/proxy(_:)``.
     package init(
         _ url: EndpointURL, credentials: Credentials, limits: RemoteLimits = RemoteLimits(),
         metrics: MetricsAddresses = .listeners,
@@ -56,7 +57,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         }
         if let address = metrics.insecureAddress(proxies), !allowInsecure { throw .insecure(address: address) }
         address = url.address
-        let tls = try tls.configuration()
+        let tls = try Result(catching: tls.configuration).mapError(ConfigurationError.unreadable).get()
         let proxy: ProxyServer?
         do { proxy = try proxies.proxy(for: url.hostName, isEncrypted: url.isEncrypted) } catch { throw .proxy(error) }
         transport = HTTPTransport(
@@ -333,7 +334,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
             return reply
         } catch {
             // The broker or the login may have changed by the next request, so discard the cached capabilities.
-            if error.isUnanswered || error == .unauthorized(address) { cachedCapabilities.withLock { $0 = nil } }
+            if error.isUnanswered || error.isLoginRefused { cachedCapabilities.withLock { $0 = nil } }
             throw error
         }
     }

@@ -1,4 +1,5 @@
 package import WarrenAMQPClient
+package import WarrenClientTLS
 package import WarrenManagementClient
 package import WarrenManagementModel
 package import WarrenProxy

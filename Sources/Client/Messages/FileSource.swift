@@ -60,6 +60,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         notePath = notes.progressPath
         FileManager.default.createPrivateDirectory(file.notes)
         takenFile = TakenFile(path: file.path)
+        try takenFile?.checkMarker()
         // If the user has chosen the first line, the notes of earlier restores do not cause any line to be skipped.
         skipped = takenFile?.restored ?? (file.firstLine == nil ? notes.restoredLines : [])
         // A `TakenFile` has its own record of the restored lines, so the progress note is ignored.

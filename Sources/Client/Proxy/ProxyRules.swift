@@ -10,6 +10,9 @@ package enum ProxyRules: Hashable, Sendable {
     /// Connections to loopback addresses are always direct.
     case environment
 
+    /// The environment variables that name a proxy, in lower case.
+    package static let addressVariables = ["https_proxy", "http_proxy", "all_proxy"]
+
     /// The proxy for a host; nil for a direct connection. `isEncrypted` chooses between `https_proxy` and `http_proxy`.
     ///
     /// - Throws: If the variable that applies names no usable proxy, or if a proxy cannot be asked for this host.

@@ -1,5 +1,6 @@
 package import WarrenConfig
 import WarrenManagementModel
+import WarrenProxy
 
 /// Works out how to connect to a broker before a console or a command starts. It finds the URLs that the typed
 /// addresses stand for, and a login that the broker accepts.
@@ -92,11 +93,13 @@ package struct Connector: Sendable {
         var answer = initialAnswer
         var login = typedLogin
         var attempts = typedLogin == nil ? 0 : 1
-        while let ask, case .unauthorized(let place)? = answer.error {
-            guard attempts < Self.maxAttempts else { throw EndpointError.unauthorized(place) }
+        while let ask, let refusal = answer.error, case .unauthorized(let place, let reason) = refusal {
+            guard attempts < Self.maxAttempts else { throw refusal }
             let refusedUser = login?.user ?? user
-            say(refusedUser.map { "\(place) rejected the password for \($0)" } ?? "\(place) requires a login")
-            guard let nextLogin = await ask(user, place) else { throw EndpointError.unauthorized(place) }
+            let plainRefusal =
+                refusedUser.map { "\(place) rejected the password for \($0)" } ?? "\(place) requires a login"
+            say(reason == nil ? plainRefusal : refusal.message)
+            guard let nextLogin = await ask(user, place) else { throw refusal }
             login = nextLogin
             attempts += 1
             answer = try await attempt(answer.url, login)
@@ -190,7 +193,7 @@ package struct Connector: Sendable {
     private func notFound(_ unansweredAttempts: [Answer]) -> NotFound {
         // Remove the login from each URL, because it may contain a password.
         let attemptLines = unansweredAttempts.map { attempt -> String in
-            let urlWithoutLogin = attempt.url.replacing(/\/\/.*@/, with: "//")
+            let urlWithoutLogin = attempt.url.withoutLogin
             return "  \(urlWithoutLogin): \(attempt.noAnswerReason ?? "")"
         }
         var advice = [

@@ -1,5 +1,6 @@
 import Foundation
 package import WarrenAMQPClient
+package import WarrenClientTLS
 package import WarrenConfig
 package import WarrenManagementClient
 package import WarrenManagementModel
@@ -123,7 +124,7 @@ package struct RemoteTarget: Sendable {
                 plan.amqpURLs, beside: nodes, allowsInsecure: plan.allowsInsecure, tls: plan.tls, proxies: plan.proxies
             )
         }
-        for warning in amqp.configured.compactMap(\.verificationWarning) { plan.warn?(warning) }
+        for warning in amqp.configured.flatMap(\.warnings) { plan.warn?(warning) }
     }
 
     /// Creates an endpoint for each of the plan's URLs, and returns it with its parsed URL and its login.

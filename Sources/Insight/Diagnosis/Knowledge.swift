@@ -1,3 +1,5 @@
+import WarrenBasics
+
 /// What one run of the diagnosis leaves for the next: which cluster answered, its definitions, which queues had
 /// consumers and traffic, and its open problems.
 ///
@@ -12,7 +14,7 @@ package struct Knowledge: Sendable, Codable {
     private(set) var cluster: BrokerIdentity.Contents
     private(set) var definitions: ChangeLog.Definitions
     private(set) var recovery: RecoveryMemory
-    private(set) var problems: [Problem]
+    @KnownElements private(set) var problems: [Problem]
     /// The limits on the age of messages with which they were found.
     let waitLimits: [String: Seconds]
 

@@ -2,6 +2,7 @@ import CWarrenZlib
 import Foundation
 import WarrenBasics
 import WarrenDiagnosis
+import WarrenFiles
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenPOSIX
@@ -109,6 +110,8 @@ package final class RecordingWriter: @unchecked Sendable {
 package struct Recording: Sendable {
     /// The maximum length of a line in bytes. A file with a longer line is rejected as not being a recording.
     private static let maxLineBytes = 64 << 20
+    /// A queue's arguments may be as deep as any JSON, and lie some levels down in a line.
+    private static let maxDepth = JSONExtent.maxDepth + 10
 
     package let broker: String
     package let past: StateHistory
@@ -146,13 +149,11 @@ package struct Recording: Sendable {
         throws(RecordingError) -> (broker: String, isCutOff: Bool)
     {
         var head: RecordingLine.Head?
-        var lineNumber = 0
         let notARecording = RecordingError(
             description: "\(path) is not a Warren recording; make one with 'warren watch --record'")
         let json = JSONDecoder()
         if skipsLists, let key = CodingUserInfoKey.skipsLists { json.userInfo[key] = true }
-        let isCutOff = try readLines(path) { line throws(RecordingError) in
-            lineNumber += 1
+        let isCutOff = try readLines(path) { line, lineNumber throws(RecordingError) in
             // The first line is the head.
             if head == nil {
                 head = try decodeHead(line, of: path)
@@ -173,7 +174,7 @@ package struct Recording: Sendable {
 
     /// Decodes the first line of a file; nil if it is not the head of a recording.
     /// - Throws: If the recording has a newer version.
-    private static func decodeHead(_ line: Data, of path: String) throws(RecordingError) -> RecordingLine.Head? {
+    static func decodeHead(_ line: Data, of path: String) throws(RecordingError) -> RecordingLine.Head? {
         guard let head = try? JSONDecoder().decode(RecordingLine.Head.self, from: line),
             head.format == RecordingLine.Head.format
         else { return nil }
@@ -183,32 +184,37 @@ package struct Recording: Sendable {
         return head
     }
 
-    /// Calls `handleLine` with each complete line, and returns whether the file is truncated.
-    static func readLines(_ path: String, _ handleLine: (Data) throws(RecordingError) -> Void) throws(RecordingError)
-        -> Bool
+    /// Calls `handleLine` with each whole line that is not empty and its number, and returns whether the file is truncated.
+    static func readLines(_ path: String, _ handleLine: (Data, Int) throws(RecordingError) -> Void)
+        throws(RecordingError) -> Bool
     {
         guard let file = gzopen(path, "rb") else {
             throw RecordingError(description: "cannot read \(path): \(String(cString: strerror(errno)))")
         }
         defer { gzclose(file) }
-        let bytesPerRead = 64 * 1024
-        var buffer = [UInt8](repeating: 0, count: bytesPerRead)
-        // The beginning of a line whose end has not been read yet.
-        var partialLine = Data()
-        while case let count = Int(gzread(file, &buffer, UInt32(buffer.count))), count > 0 {
-            var rest = buffer[..<count]
-            while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
-                try handleLine(partialLine + rest[..<end])
-                partialLine = Data()
-                rest = rest[(end + 1)...]
-            }
-            partialLine += rest
-            guard partialLine.count < maxLineBytes else {
-                throw RecordingError(description: "\(path) is not a Warren recording")
+        // After a failure, zlib is asked for the reason below.
+        var reader = LineReader(maxLineBytes: maxLineBytes) {
+            max(0, Int(gzread(file, $0.baseAddress, UInt32($0.count))))
+        }
+        func failure(line: Int, _ reason: String) -> RecordingError {
+            RecordingError(description: "\(path) is not a Warren recording: line \(line) is \(reason)")
+        }
+        func nextLine() throws(RecordingError) -> (text: Data, isEnded: Bool)? {
+            do { return try reader.next() } catch {
+                throw failure(line: reader.line + 1, "longer than \(Figures.bytes(maxLineBytes))")
             }
         }
-        let isCutOff = try endedInCompressedData(file, path: path)
-        return isCutOff || !partialLine.isEmpty
+        var hasPartialLine = false
+        while let (text, isEnded) = try nextLine() {
+            if text.isBlank { continue }
+            let extent = JSONExtent(text)
+            guard extent.depth <= maxDepth else {
+                throw failure(line: reader.line, "nested more than \(maxDepth) deep")
+            }
+            hasPartialLine = !isEnded && !extent.isComplete
+            if !hasPartialLine { try handleLine(text, reader.line) }
+        }
+        return try endedInCompressedData(file, path: path) || hasPartialLine
     }
 
     /// Whether reading stopped in the middle of the compressed data.

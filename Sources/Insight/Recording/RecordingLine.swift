@@ -1,4 +1,5 @@
 import Foundation
+import WarrenBasics
 import WarrenCluster
 import WarrenDiagnosis
 import WarrenDrillModel
@@ -89,6 +90,43 @@ struct RecordingLine: Codable {
     var knowledge: Knowledge?
 }
 
+extension RecordingLine {
+    /// Leaves out what this version does not know. The later lines build on the queues and the timeline, so those must
+    /// be understood.
+    init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        func required<Value: Decodable>(_ key: CodingKeys) throws -> Value? {
+            try fields.decodeIfPresent(Value.self, forKey: key)
+        }
+        time = try fields.decode(Milliseconds.self, forKey: .time)
+        source = try required(.source)
+        overview = try required(.overview)
+        nodes = try required(.nodes)
+        queues = try required(.queues)
+        shapes = try required(.shapes)
+        figures = try required(.figures)
+        depthsAt = try required(.depthsAt)
+        exchanges = try required(.exchanges)
+        channels = try required(.channels)
+        connections = try required(.connections)
+        wiring = try required(.wiring)
+        faults = try required(.faults)
+        leadership = try required(.leadership)
+        timeline = try required(.timeline)
+        precision = try required(.precision)
+        problems = try required(.problems)
+        knowledge = try required(.knowledge)
+        cluster = try fields.decodeIfKnown(.cluster)
+        network = try fields.decodeIfKnown(.network)
+        sides = try fields.decodeIfKnown(.sides)
+        signals = try fields.decodeKnownElements(.signals)
+        probe = try fields.decodeIfKnown(.probe)
+        aftermath = try fields.decodeIfKnown(.aftermath)
+        flows = try fields.decodeKnownElements(.flows)
+        events = try fields.decodeKnownElements(.events)
+    }
+}
+
 extension RecordingLine.Part {
     /// A report needs none of these, and they make up most of a recording.
     private static var listsOfClients: Set<String> { ["exchanges", "channels", "connections", "wiring"] }
@@ -98,7 +136,7 @@ extension RecordingLine.Part {
         let name = decoder.codingPath.last?.stringValue ?? ""
         let isSkipped =
             Self.listsOfClients.contains(name) && decoder.userInfo.contains { $0.key == CodingUserInfoKey.skipsLists }
-        value = isSkipped ? nil : try container.decodeIfPresent(Value.self, forKey: .value)
+        value = isSkipped ? nil : try container.decodeIfKnown(.value)
         at = try container.decodeIfPresent(Milliseconds.self, forKey: .at)
         every = try container.decode(Milliseconds.self, forKey: .every)
         stale = try container.decode(Bool.self, forKey: .stale)

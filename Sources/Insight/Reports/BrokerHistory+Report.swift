@@ -37,12 +37,15 @@ extension BrokerHistory {
             reportedUntil = stretch.times.upperBound
         }
         addEvents(until: end)
-        guard !sections.isEmpty else {
-            throw RecordingError(
-                description: "the history of \(broker) has nothing from \(clock.dayAndTime(start)) to "
-                    + clock.dayAndTime(end))
-        }
-        return sections.joined(separator: "\n\n")
+        if !sections.isEmpty { return sections.joined(separator: "\n\n") }
+        let period = "from \(clock.dayAndTime(start)) to \(clock.dayAndTime(end))"
+        let runCount = runCount(in: start...end)
+        guard runCount > 0 else { throw RecordingError(description: "the history of \(broker) has nothing \(period)") }
+        return """
+            # History of \(broker.markdownEscaped)
+
+            It was not watched \(period), except by \(runCount.counting("short run")), which logged no event.
+            """
     }
 
     private static func section(of events: [LoggedEvent], on clock: LocalClock) -> String {

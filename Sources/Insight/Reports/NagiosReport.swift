@@ -59,7 +59,7 @@ package struct NagiosReport {
     /// The plugin's output: a status line, followed by the details. Names in it may contain control characters.
     package var lines: [String] {
         // Replace pipes, because Nagios treats whatever follows a pipe as performance data.
-        func withoutPipes(_ text: String) -> String { text.replacing("|", with: "¦") }
+        func withoutPipes(_ text: String) -> String { text.replacingScalars { $0 == "|" ? "¦" : nil } }
         let text = withoutPipes(summary.replacing("\n", with: " "))
         let statusLine = "WARREN \("\(state)".uppercased()) - \(text)"
         return [performanceData.isEmpty ? statusLine : "\(statusLine) | \(performanceData)"] + details.map(withoutPipes)

@@ -95,17 +95,11 @@ package struct PrometheusReport {
         let samples = series.map { labels, value in
             var labels = labels
             if let vhost { labels = [(name: "vhost", value: vhost)] + labels.filter { $0.name != "vhost" } }
-            let pairs = ([("broker", broker)] + labels).map { label, text in "\(label)=\"\(Self.escaped(text))\"" }
+            let pairs = ([("broker", broker)] + labels).map { label, text in "\(label)=\(text.prometheusLabel)" }
             return "\(name){\(pairs.joined(separator: ","))} \(value)"
         }
         // Remove duplicates, because the collector rejects the whole file if a series appears twice.
-        lines += ["# HELP \(name) \(help)", "# TYPE \(name) gauge"] + samples.uniqued()
+        lines += ["# HELP \(name) \(help)", "# TYPE \(name) gauge"] + samples.uniqued { Array($0.utf8) }
     }
 
-    /// Makes a text safe as a label value: replaces control characters, and escapes backslashes and quotation marks.
-    private static func escaped(_ value: String) -> String {
-        // Escape scalar by scalar, because a quotation mark followed by a combining mark would not match as a
-        // `Character`.
-        value.visible.unicodeScalars.map { $0 == "\\" || $0 == "\"" ? "\\\($0)" : String($0) }.joined()
-    }
 }

@@ -49,11 +49,6 @@ extension Recording {
     }
 }
 
-extension String {
-    /// The text without control characters, and with the characters escaped that have a meaning in Markdown.
-    var markdownEscaped: String { visible.map { "\\|<[*`".contains($0) ? "\\\($0)" : String($0) }.joined() }
-}
-
 /// The Markdown text of ``Recording/report(utcOffset:since:until:)``, built section by section.
 private struct Report {
     /// The summary mentions that the broker waited for a node if it waited at least this long.

@@ -1,5 +1,7 @@
 import CWarrenZlib
 package import Foundation
+import WarrenBasics
+import WarrenFiles
 
 /// Why a file of messages cannot be read or written: what, where, and what to do.
 package struct MessageFileError: Error, Hashable, CustomStringConvertible {
@@ -12,6 +14,12 @@ package struct MessageFileError: Error, Hashable, CustomStringConvertible {
     package init(_ description: String, isDiskFailure: Bool = false) {
         self.description = description
         self.isDiskFailure = isDiskFailure
+    }
+
+    init(damagedNote path: String) {
+        self.init(
+            "\(path) lists the lines that are already restored, but cannot be read; "
+                + "delete it to restore all lines, which may duplicate messages")
     }
 
     /// Creates the error for a failed system call from `errno`, in the form "cannot read PATH: REASON".
@@ -30,29 +38,29 @@ package final class MessageFileReader: @unchecked Sendable {
     /// The limit of a line, in bytes. It fits the largest body that RabbitMQ can be set to accept, 512 MiB, even as
     /// Base64.
     private static let maxLineLength = 768 << 20
-    private static let readChunkBytes = 1 << 18
     private static let checksumChunkBytes = 1 << 20
 
     /// The number of the line that was read last, from 1.
-    package private(set) var line = 0
+    package var line: Int { lines.line }
     /// A fingerprint of the file (device, inode, size and modification time). It changes when the file is modified.
     package let identity: String
     /// The size of the file when it was opened, in bytes.
     package let size: Int
     /// How many bytes have been read from the file, including those that are still buffered.
-    package private(set) var position = 0
+    package var position: Int { lines.position }
     private let path: String
     private let descriptor: Int32
     private let decoder = JSONDecoder()
-    private var buffer: [UInt8] = []
-    /// The index in `buffer` of the first byte that has not been returned as part of a line.
-    private var start = 0
+    private var lines: LineReader
 
     /// Opens the file.
     /// - Throws: If it cannot be read, or is not a regular file.
     package init(path: String) throws(MessageFileError) {
         self.path = path
         descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+        lines = LineReader(maxLineBytes: Self.maxLineLength) { [descriptor] in
+            read(descriptor, $0.baseAddress, $0.count)
+        }
         var status = stat()
         guard descriptor >= 0, fstat(descriptor, &status) == 0 else { throw MessageFileError(cannot: "read", path) }
         let modifiedAt = (try? FileManager.default.attributesOfItem(atPath: path))?[.modificationDate] as? Date
@@ -105,69 +113,41 @@ package final class MessageFileReader: @unchecked Sendable {
     /// - Throws: If the line is damaged.
     package func next() throws(MessageFileError) -> SavedMessage? {
         while let (text, isEnded) = try nextLine() {
-            if text.isEmpty { continue }
+            if text.isBlank { continue }
             do throws(SavedMessage.Flaw) { return try SavedMessage(line: text, decoder) } catch {
-                // A last line without a newline was cut off by an interrupted save. If it is the only line, the file
-                // may not be one of saved messages at all.
-                let isFirstLine = line == 1
-                let isTruncated = !isEnded && !isFirstLine
-                throw MessageFileError(
-                    isTruncated
-                        ? "line \(line), the last of \(path), is truncated; "
-                            + "an interrupted save leaves that message in its queue"
-                        : "line \(line) of \(path) is not a saved message: \(error.text); "
-                            + "fix it and continue with --from-line \(line), or skip it with --from-line \(line + 1)"
-                )
+                throw failure(of: text, isEnded: isEnded, error)
             }
         }
         return nil
     }
 
+    private func failure(of text: Data, isEnded: Bool, _ flaw: SavedMessage.Flaw) -> MessageFileError {
+        let place = "line \(line) of \(path)"
+        // If the first line is not whole, the file may not be one of saved messages at all.
+        if !isEnded, line > 1, !JSONExtent(text).isComplete {
+            return MessageFileError(
+                "line \(line), the last of \(path), is truncated; an interrupted save leaves that message in its queue")
+        }
+        guard let content = TextFile.text(of: text)?.trimmingCharacters(in: .whitespacesAndNewlines) else {
+            return MessageFileError("\(place) is not UTF-8; save the file as UTF-8")
+        }
+        if content == "{" || content.hasPrefix("[") {
+            let filter = content == "{" ? "." : "'.[]'"
+            return MessageFileError(
+                "\(place) is not a saved message: put one message on each line; use jq -c \(filter)")
+        }
+        return MessageFileError(
+            "\(place) is not a saved message: \(flaw.text); "
+                + "fix it and continue with --from-line \(line), or skip it with --from-line \(line + 1)")
+    }
+
     /// The next line, and whether it ended with a newline; nil at the end of the file.
     func nextLine() throws(MessageFileError) -> (text: Data, isEnded: Bool)? {
-        var searchedBytes = 0
-        while true {
-            if let text = bufferedLine(skipping: searchedBytes) {
-                start += text.count + 1
-                line += 1
-                return (text, true)
-            }
-            searchedBytes = buffer.count - start
-            guard searchedBytes < Self.maxLineLength else {
-                throw MessageFileError("line \(line + 1) of \(path) is too long")
-            }
-            guard try fillBuffer() else { break }
+        do { return try lines.next() } catch .tooLong {
+            throw MessageFileError("line \(line + 1) of \(path) is longer than \(Figures.bytes(Self.maxLineLength))")
+        } catch {
+            throw MessageFileError(cannot: "read", path)
         }
-        // The file has ended. Whatever is left in the buffer is a last line without a newline.
-        guard !buffer.isEmpty else { return nil }
-        let rest = Data(buffer)
-        buffer = []
-        line += 1
-        return (rest, false)
-    }
-
-    /// The next line if the buffer holds all of it. Its first `searchedBytes` are known to contain no newline.
-    private func bufferedLine(skipping searchedBytes: Int) -> Data? {
-        buffer.withUnsafeBytes { bytes in
-            guard let lineStart = bytes.baseAddress.map({ $0 + start }),
-                let lineEnd = memchr(lineStart + searchedBytes, Int32(newline), bytes.count - start - searchedBytes)
-            else { return nil }
-            return Data(bytes: lineStart, count: UnsafeRawPointer(lineEnd) - lineStart)
-        }
-    }
-
-    /// Drops the lines that were read, and reads more. Returns false at the end of the file.
-    private func fillBuffer() throws(MessageFileError) -> Bool {
-        buffer.removeFirst(start)
-        start = 0
-        var count = 0
-        buffer += [UInt8](unsafeUninitializedCapacity: Self.readChunkBytes) { bytes, filled in
-            count = read(descriptor, bytes.baseAddress, Self.readChunkBytes)
-            filled = max(0, count)
-        }
-        guard count >= 0 else { throw MessageFileError(cannot: "read", path) }
-        position += count
-        return count > 0
     }
 }
 
@@ -239,7 +219,7 @@ package final class MessageFileWriter: @unchecked Sendable {
         // The keys are sorted, so every line that a save writes begins with the body.
         let messagePrefix = #"{"body"#.utf8
         let beginsLikeMessage = unendedLine.starts(with: messagePrefix.prefix(unendedLine.count))
-        let isTruncated = beginsLikeMessage && (try? JSONSerialization.jsonObject(with: unendedLine)) == nil
+        let isTruncated = beginsLikeMessage && !JSONExtent(unendedLine).isComplete
         let hasOnlyTruncatedLine = isTruncated && unendedLine.count >= size
         if !hasOnlyTruncatedLine {
             // Refuse to append to a file that does not begin with a saved message.

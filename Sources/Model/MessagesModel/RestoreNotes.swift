@@ -1,6 +1,7 @@
 package import Foundation
 import WarrenAMQP
 import WarrenBasics
+import WarrenFiles
 package import WarrenManagementModel
 
 /// The small files that record which lines of a message file have been restored, and where to.
@@ -18,6 +19,9 @@ package struct RestoreNotes: Sendable {
         let summary: String
     }
 
+    /// Enough for a note in which every other line of ten million is restored.
+    static let maxBytes = 128 << 20
+
     /// The path of the small file that records the line at which an interrupted restore resumes. There is one such file
     /// for each combination of message file version, target and selection.
     package let progressPath: String
@@ -26,6 +30,8 @@ package struct RestoreNotes: Sendable {
     /// The path of the note that holds the ``restoredLines``.
     private let linesPath: String
     private let history: History?
+    /// The numbers of the lines that earlier restores have published to this target, whichever selection they used.
+    package let restoredLines: IndexSet
     /// Whether the part of the file that existed at the latest restore has changed since.
     private var isEdited = false
     /// Whether this target has got lines of the file from before it was edited.
@@ -38,7 +44,7 @@ package struct RestoreNotes: Sendable {
     private let target: String
 
     /// Reads the notes about a file. `broker` is the address of the target's broker.
-    /// - Throws: If the file of messages cannot be read.
+    /// - Throws: If the file of messages or one of its notes cannot be read.
     package init(_ file: RestoreFile, reader: MessageFileReader, _ order: MoveOrder, on broker: String)
         throws(MessageFileError)
     {
@@ -50,7 +56,7 @@ package struct RestoreNotes: Sendable {
         let firstMessage = try? MessageFileReader(path: file.path).next()
         let firstSave = both(firstMessage?.savedAt, firstMessage?.queue.name).map { "\($0) \($1)" }
         historyPath = notePath(firstSave ?? URL(filePath: file.path).absoluteURL.standardized.path) + ".restored"
-        history = Self.read(historyPath)
+        history = try Self.read(historyPath)
         // A file that has changed was either appended to or edited. Only an edit changes the checksum of the old part.
         if let history, history.identity != reader.identity {
             isEdited = try reader.checksum(upTo: history.checksum.bytes) != history.checksum
@@ -65,6 +71,7 @@ package struct RestoreNotes: Sendable {
             notePath(identity, broker, order.from.vhost, "\(order.target)") + ".lines"
         }
         linesPath = pathOfLines(firstIdentity)
+        restoredLines = try Self.readLines(linesPath)
         if let history, isEdited {
             hasOlderVersionAtTarget = FileManager.default.fileExists(atPath: pathOfLines(history.firstIdentity))
         }
@@ -74,10 +81,7 @@ package struct RestoreNotes: Sendable {
     }
 
     /// The line at which an earlier restore with the same file, target and selection stopped; nil if there was none.
-    package var nextLine: Int? { (try? String(contentsOfFile: progressPath, encoding: .utf8)).flatMap(Int.init) }
-
-    /// The numbers of the lines that earlier restores have published to this target, whichever selection they used.
-    package var restoredLines: IndexSet { IndexSet(lineRanges: Self.read(linesPath) ?? "") }
+    package var nextLine: Int? { (try? TextFile.read(progressPath)).flatMap(Int.init) }
 
     /// Records the file's current version and the target as its latest restore. Call this before the first message is
     /// published.
@@ -89,13 +93,20 @@ package struct RestoreNotes: Sendable {
     }
 
     package func record(restored lines: IndexSet) throws(MessageFileError) {
-        try write(restoredLines.union(lines).lineRanges, to: linesPath)
+        try write(Self.readLines(linesPath).union(lines).lineRanges, to: linesPath)
     }
 
-    /// Reads a note. Returns nil if it is missing or unreadable, so that a damaged note never makes a restore skip a
-    /// message.
-    private static func read<Note: Decodable>(_ path: String) -> Note? {
-        try? JSONDecoder().decode(Note.self, from: Data(contentsOf: URL(filePath: path)))
+    /// Reads a note; nil if there is none.
+    private static func read<Note: Decodable>(_ path: String) throws(MessageFileError) -> Note? {
+        guard FileManager.default.fileExists(atPath: path) else { return nil }
+        do { return try JSONFile(path: path, maxBytes: maxBytes).decode(Note.self) } catch {
+            throw MessageFileError(damagedNote: path)
+        }
+    }
+
+    private static func readLines(_ path: String) throws(MessageFileError) -> IndexSet {
+        guard let lines = IndexSet(lineRanges: try read(path) ?? "") else { throw MessageFileError(damagedNote: path) }
+        return lines
     }
 
     private func write(_ note: some Encodable, to path: String) throws(MessageFileError) {

@@ -1,5 +1,7 @@
 import Foundation
 import WarrenAMQP
+import WarrenBasics
+import WarrenFiles
 package import WarrenManagementModel
 package import WarrenTopology
 
@@ -48,13 +50,16 @@ package struct SavedMessage: Hashable, Sendable {
     /// Decodes a line without its line break.
     /// - Throws: What is wrong with it, as the end of a sentence.
     init(line: Data, _ decoder: JSONDecoder) throws(Flaw) {
-        let line: Line = try Flaw.translatingErrors { try decoder.decode(Line.self, from: line) }
+        // The decoder would also take UTF-16, whose lines do not end where the reader ends them.
+        guard TextFile.text(of: line) != nil else { throw Flaw("it is not UTF-8") }
+        let line: Line = try Flaw.translatingErrors(in: line) { try decoder.decode(Line.self, from: line) }
+        if line.body != nil, line.bodyBase64 != nil { throw Flaw("it has both body and body_base64") }
         let textBody: [UInt8]? = line.body.map { Array($0.utf8) }
         guard let body = textBody ?? line.bodyBase64.map(Array.init) else {
             throw Flaw("it has no body")
         }
         var properties = line.properties?.value ?? BasicProperties()
-        if let headers = line.headers { properties.headers = FieldTable(headers.map(\.pair)) }
+        if let headers = line.headers { properties.headers = try Entry.table(of: headers) }
         // `properties_base64` takes precedence, and is used as it is.
         let wire = line.propertiesBase64.map(Array.init) ?? Self.wireBytes(of: properties)
         if line.propertiesBase64 == nil { try Self.validate(properties, encodedSize: wire.count) }
@@ -97,7 +102,7 @@ package struct SavedMessage: Hashable, Sendable {
         // The key and the properties are also stored as Base64 if their readable form would not restore every byte.
         let isKeyExact = keyText.utf8.elementsEqual(key)
         let arePropertiesExact = Self.wireBytes(of: decodedProperties) == properties
-        return try encoder.encode(
+        return try encoder.encodePrintably(
             Line(
                 vhost: queue.vhost, queue: queue.name, exchange: exchange, routingKey: keyText,
                 routingKeyBase64: isKeyExact ? nil : Data(key),
@@ -122,13 +127,20 @@ package struct SavedMessage: Hashable, Sendable {
         init(_ text: String) { self.text = text }
 
         /// Runs `decode`, and turns any error into a flaw that the user can understand.
-        fileprivate static func translatingErrors<Value>(_ decode: () throws -> Value) throws(Flaw) -> Value {
+        fileprivate static func translatingErrors<Value>(in line: Data, _ decode: () throws -> Value) throws(Flaw)
+            -> Value
+        {
             do { return try decode() } catch DecodingError.keyNotFound(let key, _) {
                 throw Flaw("it has no \(key.stringValue)")
             } catch DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(_, let context) {
                 throw Flaw("\(context.codingPath.last?.stringValue ?? "it") has the wrong type")
+            } catch DecodingError.dataCorrupted(let context) {
+                // Foundation reports a number that is out of range like a mistake in the syntax.
+                let isJSON = (try? JSONSerialization.jsonObject(with: line)) != nil
+                let reason = isJSON ? "a number does not fit its type" : "it is not valid JSON"
+                throw Flaw(context.codingPath.last.map { "\($0.stringValue) has an invalid value" } ?? reason)
             } catch {
-                throw error as? Flaw ?? Flaw("it is not valid JSON, or a value does not fit its type")
+                throw error as? Flaw ?? Flaw("it is not valid JSON")
             }
         }
     }
@@ -145,10 +157,49 @@ private struct Line: Codable {
     var body: String?
     var bodyBase64: Data?
 
-    enum CodingKeys: String, CodingKey {
+    enum CodingKeys: String, CodingKey, CaseIterable {
         case vhost, queue, exchange, properties, headers, body
         case routingKey = "routing_key", propertiesBase64 = "properties_base64", bodyBase64 = "body_base64"
         case routingKeyBase64 = "routing_key_base64", isSafetyCopy = "safety_copy", savedAt = "saved_at"
+    }
+}
+
+extension Line {
+    init(from decoder: any Decoder) throws {
+        try decoder.refuseKeys(beyond: Self.keys)
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        vhost = try fields.decode(String.self, forKey: .vhost)
+        queue = try fields.decode(String.self, forKey: .queue)
+        exchange = try fields.decode(String.self, forKey: .exchange)
+        routingKey = try fields.decode(String.self, forKey: .routingKey)
+        routingKeyBase64 = try fields.decodeIfPresent(Data.self, forKey: .routingKeyBase64)
+        isSafetyCopy = try fields.decodeIfPresent(Bool.self, forKey: .isSafetyCopy)
+        savedAt = try fields.decodeIfPresent(Int.self, forKey: .savedAt)
+        properties = try fields.decodeIfPresent(Properties.self, forKey: .properties)
+        headers = try fields.decodeIfPresent([Entry].self, forKey: .headers)
+        propertiesBase64 = try fields.decodeIfPresent(Data.self, forKey: .propertiesBase64)
+        body = try fields.decodeIfPresent(String.self, forKey: .body)
+        bodyBase64 = try fields.decodeIfPresent(Data.self, forKey: .bodyBase64)
+    }
+
+    private static let keys = Set(CodingKeys.allCases.map(\.stringValue))
+}
+
+extension Decoder {
+    /// - Throws: A flaw that names a key of this object which is not among the `known`.
+    fileprivate func refuseKeys(beyond known: Set<String>) throws {
+        let unknownKeys = try container(keyedBy: Name.self).allKeys.map(\.stringValue).filter { !known.contains($0) }
+        if let key = unknownKeys.min() { throw SavedMessage.Flaw(unknownKey: key, among: known) }
+    }
+}
+
+extension SavedMessage.Flaw {
+    /// A longer key is cut in the message.
+    private static let maxQuotedLength = 40
+
+    fileprivate init(unknownKey key: String, among known: some Sequence<String>) {
+        let hint = Spelling.nearest(to: key, among: known).map { " (did you mean \($0)?)" } ?? ""
+        self.init("the key '\(key.prefix(Self.maxQuotedLength))' is unknown\(hint)")
     }
 }
 
@@ -180,11 +231,17 @@ private struct Properties: Codable {
             case Name.timestamp.stringValue: value.timestamp = try fields.decodeIfPresent(UInt64.self, forKey: key)
             default:
                 guard let path = BasicProperties.texts.first(where: { $0.name == key.stringValue })?.path else {
-                    continue
+                    throw Self.flaw(ofUnknownKey: key.stringValue)
                 }
                 value[keyPath: path] = try fields.decodeIfPresent(String.self, forKey: key)
             }
         }
+    }
+
+    private static func flaw(ofUnknownKey key: String) -> SavedMessage.Flaw {
+        if key == "headers" { return SavedMessage.Flaw("headers are a list beside the properties, not one of them") }
+        let numbers = [Name.deliveryMode, .priority, .timestamp].map(\.stringValue)
+        return SavedMessage.Flaw(unknownKey: key, among: numbers + BasicProperties.texts.map(\.name))
     }
 
     func encode(to encoder: any Encoder) throws {
@@ -202,12 +259,20 @@ private struct Properties: Codable {
 ///
 /// A number is written as a string if a JSON reader might not preserve it exactly.
 private struct Entry: Codable {
-    private enum CodingKeys: CodingKey { case name, type, value, base64, scale }
+    private enum CodingKeys: CodingKey, CaseIterable { case name, type, value, base64, scale }
+
+    private static let keys = Set(CodingKeys.allCases.map(\.stringValue))
 
     let name: String?
     let value: FieldValue
 
-    var pair: FieldTable.Pair { FieldTable.Pair(name: name ?? "", value: value) }
+    static func table(of entries: [Entry]) throws(SavedMessage.Flaw) -> FieldTable {
+        let pairs = try entries.map { entry throws(SavedMessage.Flaw) in
+            guard let name = entry.name else { throw SavedMessage.Flaw("a header has no name") }
+            return FieldTable.Pair(name: name, value: entry.value)
+        }
+        return FieldTable(pairs)
+    }
 
     init(name: String?, value: FieldValue) {
         self.name = name
@@ -232,6 +297,7 @@ private struct Entry: Codable {
         guard decoder.codingPath.count <= 2 * FieldTable.nestingLimit else {
             throw SavedMessage.Flaw("its headers are nested too deeply")
         }
+        try decoder.refuseKeys(beyond: Self.keys)
         name = try fields.decodeIfPresent(String.self, forKey: .name)
         switch try read(.type) as String {
         case "boolean": value = .boolean(try read())
@@ -249,7 +315,7 @@ private struct Entry: Codable {
         case "bytes": value = .binary(try bytes())
         case "timestamp": value = .timestamp(try number())
         case "array": value = .array((try read() as [Entry]).map(\.value))
-        case "table": value = .table(FieldTable((try read() as [Entry]).map(\.pair)))
+        case "table": value = .table(try Self.table(of: try read()))
         case "void": value = .void
         case let type: throw SavedMessage.Flaw("a header has the unknown type '\(type.prefix(20))'")
         }

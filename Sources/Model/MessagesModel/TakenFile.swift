@@ -1,4 +1,5 @@
 package import Foundation
+import WarrenFiles
 
 /// A file into which the console has taken all messages of a queue, so that they exist nowhere else.
 ///
@@ -10,13 +11,17 @@ package struct TakenFile: Sendable {
     package let path: String
     /// The numbers of the lines that were restored, from 1.
     package var restored = IndexSet()
+    /// Whether the marker cannot be read, so that nobody knows which lines were restored.
+    package private(set) var isDamaged = false
 
-    /// Reads the marker of a file; nil if it has none. An unreadable marker counts as empty, so that no message is left
-    /// behind.
+    /// Reads the marker of a file; nil if it has none.
     package init?(path: String) {
         guard FileManager.default.fileExists(atPath: path + Self.suffix) else { return nil }
         self.path = path
-        restored = IndexSet(lineRanges: (try? String(contentsOfFile: path + Self.suffix, encoding: .utf8)) ?? "")
+        let lines = (try? TextFile.read(path + Self.suffix, maxBytes: RestoreNotes.maxBytes)).flatMap(
+            IndexSet.init(lineRanges:))
+        restored = lines ?? IndexSet()
+        isDamaged = lines == nil
     }
 
     /// Creates the marker. Do this before the file is written, so that a console that is killed while saving still
@@ -36,8 +41,14 @@ package struct TakenFile: Sendable {
         }
     }
 
+    /// - Throws: If the marker is damaged.
+    package func checkMarker() throws(MessageFileError) {
+        if isDamaged { throw MessageFileError(damagedNote: path + Self.suffix) }
+    }
+
     /// Writes the ``restored`` lines to the marker file.
     package func save() throws(MessageFileError) {
+        try checkMarker()
         do { try restored.lineRanges.write(toFile: path + Self.suffix, atomically: true, encoding: .utf8) } catch {
             throw MessageFileError(cannot: "write", path + Self.suffix)
         }
@@ -51,7 +62,7 @@ package struct TakenFile: Sendable {
             let reader = try MessageFileReader(path: path)
             // Do not count an incomplete last line, because its message was never removed from the queue.
             while let (text, isEnded) = try reader.nextLine() {
-                if isEnded, !text.isEmpty, !restored.contains(reader.line) { count += 1 }
+                if isEnded || JSONExtent(text).isComplete, !text.isBlank, !restored.contains(reader.line) { count += 1 }
             }
         }
         if count == 0 { unlink(path + Self.suffix) }
@@ -60,12 +71,12 @@ package struct TakenFile: Sendable {
 }
 
 extension IndexSet {
-    /// Parses the format of ``lineRanges``. Invalid lines are ignored.
-    init(lineRanges text: String) {
+    /// Parses the format of ``lineRanges``; nil for any other text.
+    init?(lineRanges text: String) {
         self.init()
-        for line in text.split(separator: "\n") {
+        for line in text.split(whereSeparator: \.isWhitespace) {
             let bounds = line.split(separator: "-").compactMap { UInt32($0) }
-            guard bounds.count == 2, bounds[0] <= bounds[1] else { continue }
+            guard bounds.count == 2, bounds[0] <= bounds[1] else { return nil }
             insert(integersIn: Int(bounds[0])...Int(bounds[1]))
         }
     }

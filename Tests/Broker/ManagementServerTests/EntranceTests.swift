@@ -1,6 +1,7 @@
 import Testing
 import WarrenAMQPServer
 import WarrenEngine
+import WarrenFiles
 import WarrenManagementModel
 
 @testable import WarrenManagementServer

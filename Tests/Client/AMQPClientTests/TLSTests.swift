@@ -139,7 +139,7 @@ struct TLSTests {
     @Test("a file that cannot be read is named before anything is connected")
     func missingFile() async throws {
         let said = try await connect("cacertfile=/nowhere.pem")
-        #expect(said.hasPrefix("TLS cannot be used: cacertfile /nowhere.pem cannot be read as PEM"))
+        #expect(said == "TLS cannot be used: cacertfile: the file does not exist (/nowhere.pem)")
     }
 
     @Test("URIs take RabbitMQ's query parameters for TLS, and refuse what they do not know")

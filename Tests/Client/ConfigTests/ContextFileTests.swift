@@ -1,5 +1,6 @@
 import Foundation
 import Testing
+import WarrenFiles
 import WarrenPOSIX
 import WarrenProxy
 
@@ -251,7 +252,7 @@ func passwordCommandHangs() async {
     "a password that cannot be had is an error that says where it should have come from",
     arguments: [
         (PasswordSource.environment("MQ"), "password_env MQ: it is not set"),
-        (.file("/nonexistent/mq"), "password_file /nonexistent/mq: the file cannot be read: No such file"),
+        (.file("/nonexistent/mq"), "password_file /nonexistent/mq: the file does not exist"),
         (.file("/dev"), "password_file /dev: the file cannot be read: Is a directory"),
         (.file("/dev/null"), "password_file /dev/null: its first line is empty"),
         (.command(["exit 3"]), "password_command exit: ended with status 3"),

@@ -81,7 +81,7 @@ import WarrenTestSupport
     }
 
     @Test(
-        "policies count as absent only if the broker does not know their path",
+        "only operator policies count as absent, and only if the broker does not know their path",
         arguments: ["/api/policies", "/api/operator-policies"], [403, 404, 500])
     func unreadPolicies(path: String, status: Int) async throws {
         try await withEndpoint({ request in
@@ -93,7 +93,8 @@ import WarrenTestSupport
             }
         }) { endpoint, _ in
             let result = await Result { try await endpoint.allPolicies(vhost: nil) }
-            #expect((try? result.get()) == (status == 404 ? [] : nil))
+            let areAbsent = status == 404 && path == "/api/operator-policies"
+            #expect((try? result.get()) == (areAbsent ? [] : nil))
         }
     }
 
@@ -248,6 +249,17 @@ import WarrenTestSupport
         try await withEndpoint({ _ in .json(body, status: status) }) { endpoint, server in
             let error = await failure { () async throws(EndpointError) in try await endpoint.nodes() }
             #expect(error == (expected == .unauthorized("ADDRESS") ? .unauthorized(server.url) : expected))
+        }
+    }
+
+    @Test(
+        "a refused login has the broker's reason if that says more",
+        arguments: ["HTTP access denied: basic auth disabled", "User can only log in via localhost"])
+    func loginReasons(_ reason: String) async throws {
+        let body = #"{"error":"not_authorised","reason":"\#(reason)"}"#
+        try await withEndpoint({ _ in .json(body, status: 401) }) { endpoint, server in
+            let error = await failure { () async throws(EndpointError) in try await endpoint.nodes() }
+            #expect(error?.message == "\(server.url) rejected the login: \(reason)")
         }
     }
 

@@ -1,4 +1,5 @@
 import Testing
+import WarrenClientTLS
 import WarrenConfig
 import WarrenManagementClient
 import WarrenManagementModel

@@ -20,8 +20,8 @@ CHANGING = {
     "queues declare": [("QUEUE", "orders")], "queues purge": [("QUEUE", "orders")],
     "messages save": [("QUEUE", "orders"), ("FILE", "NEW")], "messages restore": [("FILE", "messages.jsonl")],
     "messages move": [("QUEUE", "orders"), "--to=other"], "messages convert": [("QUEUE", "orders")]}
-# These start a broker of their own, need none, or take it in another way. `watch` outlasts failures, and `record` has its file first.
-OTHERS = {"console", "demo", "serve", "watch", "record", "replay", "drill list", "drill run", "perf", "help"}
+# These start a broker of their own, need none, or take it in another way. `watch` outlasts failures.
+OTHERS = {"console", "demo", "serve", "watch", "replay", "drill list", "drill run", "perf", "help"}
 
 
 @pytest.fixture
@@ -83,9 +83,9 @@ def test_every_command_follows_the_same_rules(binary, warren, broker, tmp_path):
         for option in re.findall(r" (--[a-z-]+)", example[1]):
             words = [word for word in shlex.split(example[1])[1:3] if word.isalpha()]
             assert f"  {option}" in warren(*words, "--help").stdout, (name, option)
-        uses_amqp = name.startswith("messages ") or name in ("console", "watch", "record", "queues purge")
+        uses_amqp = name.startswith("messages ") or name in ("console", "watch", "queues purge")
         assert ("  --amqp " in text) == uses_amqp, name
-        assert ("  --metrics " in text) == (name in ("console", "watch", "record", "check", "snapshot")), name
+        assert ("  --metrics " in text) == (name in ("console", "watch", "check", "snapshot")), name
         assert everything[name] or ("  --log-file " in text and "  --log-level " in text), name
         if "  --fail-on" in text:
             assert "values: note, warning, critical, never" in " ".join(text.split()), name
@@ -113,10 +113,9 @@ def test_every_command_follows_the_same_rules(binary, warren, broker, tmp_path):
         if named and named[-1][0] == "FILE":
             unusable = "password" if named[-1][1] == "NEW" else "nothing-there"
             assert status(broker.url(), *["--yes"] * (name in CHANGING), arguments=[*named[:-1], unusable])[0] == 2, name
-    assert warren("record", "night.gz", broker.url(), "--vhost=gone").returncode == 2
-    assert "FILE is missing" in warren("record", "localhost").stderr
-    assert "ADDRESS is missing" in warren("record", "other.gz", "--probe").stderr
-    assert warren("record", "password", broker.url()).returncode == warren("replay", "nothing-there").returncode == 2
+    assert warren("watch", "--record", "night.gz", broker.url(), "--vhost=gone").returncode == 2
+    assert "ADDRESS is missing" in warren("watch", "--probe").stderr
+    assert warren("watch", "--record", "password", broker.url()).returncode == warren("replay", "nothing-there").returncode == 2
     assert ready(broker, "orders") == 3
 
 
@@ -124,7 +123,7 @@ def test_every_command_that_only_reads_takes_the_same_broker_by_default(warren, 
     """In a network of its own, so that no real broker on that port is asked."""
     if run("unshare", "-rn", "true").returncode != 0:
         pytest.skip("this user cannot create a network namespace")
-    for name, arguments in {**READING, "record": ["NEW"]}.items():
+    for name, arguments in READING.items():
         done = warren(*name.split(), *values(arguments), prefix=["unshare", "-rn"])
         assert done.returncode == 69 and "http://127.0.0.1:15672 cannot be reached" in done.stderr, (name, done)
 
@@ -154,8 +153,8 @@ def test_a_dash_is_standard_input_or_output(binary, warren, broker, tmp_path):
     assert warren("serve", "--data", "-").returncode == warren("--record", "-").returncode == 2
 
     environment = {"XDG_STATE_HOME": str(tmp_path)}
-    with subprocess.Popen(tethered([binary, "record", "-", broker.url()], environment), stdout=subprocess.PIPE, stderr=subprocess.PIPE) as recorder:
-        assert b"started watching" in recorder.stderr.readline()
+    with subprocess.Popen(tethered([binary, "watch", "--record", "-", broker.url()], environment), stdout=subprocess.PIPE, stderr=subprocess.PIPE) as recorder:
+        assert any(b"started watching" in line for line in recorder.stderr)
         recorder.terminate()
         recording = recorder.stdout.read()
     assert gzip.decompress(recording) and warren("replay", "-", given=recording).stdout.startswith(b"# ")

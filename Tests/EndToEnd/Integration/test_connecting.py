@@ -299,7 +299,7 @@ def test_a_recording_of_many_queues_has_the_fullest_in_full_and_can_be_replayed(
     configure(tmp_path, production={"url": broker.url()})
     file = tmp_path / "incident.gz"
     written = lambda: zlib.decompressobj(wbits=31).decompress(file.read_bytes()) if file.exists() else b""
-    command = tethered([binary, "record", file, "--context", "production"])
+    command = tethered([binary, "watch", "--record", file, "--context", "production"])
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as recording:
         try:
             eventually(lambda: b"47114711" in written(), "the settings of the full queue")
@@ -311,7 +311,7 @@ def test_a_recording_of_many_queues_has_the_fullest_in_full_and_can_be_replayed(
 
 def test_a_recording_probes_a_locked_broker_only_once_it_is_unlocked_and_logs_that(broker, binary, tmp_path):
     configure(tmp_path, production={"url": broker.url(), "locked": True})
-    record = [binary, "record", tmp_path / "incident.gz", "--context", "production", "--probe"]
+    record = [binary, "watch", "--record", tmp_path / "incident.gz", "--context", "production", "--probe"]
     probes = lambda: [queue for queue in broker.api("GET", "queues")[1] if "probe" in queue["name"]]
     refused = run(*record)
     assert refused.returncode != 0 and "--unlock production" in refused.stderr and not probes()
@@ -325,7 +325,7 @@ def test_the_report_on_a_healthy_cluster_counts_the_probe_and_invents_no_interru
     configure(tmp_path, staging={"url": cluster.url()})
     file = tmp_path / "incident.gz"
     written = lambda: zlib.decompressobj(wbits=31).decompress(file.read_bytes()) if file.exists() else b""
-    command = tethered([binary, "record", file, "--context", "staging", "--probe"])
+    command = tethered([binary, "watch", "--record", file, "--context", "staging", "--probe"])
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as recording:
         try:
             eventually(lambda: re.search(rb'"confirmed":[1-9]', written()), "the first confirms of the probe")

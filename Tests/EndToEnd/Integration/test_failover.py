@@ -356,7 +356,7 @@ def test_five_nodes_that_split_into_three_and_two_are_not_called_safe_and_their_
         return json.loads(output(binary, "snapshot", cluster.url(node), "--panel", "failover", "--format", "json"))["failover"]["still_safe"]
 
     file = tmp_path / "split.jsonl.gz"
-    with subprocess.Popen(tethered([binary, "record", file, cluster.url(node)]), stdout=subprocess.PIPE, text=True) as recorder:
+    with subprocess.Popen(tethered([binary, "watch", "--no-history", "--record", file, cluster.url(node)]), stdout=subprocess.PIPE, text=True) as recorder:
         def wait_for_events(words, count):
             for _ in range(count):
                 next(line for line in recorder.stdout if words in line)

@@ -59,7 +59,7 @@ class Incident:
         self.cluster, self.name, self.applications, self.file = cluster, name, applications, folder / f"{name}.jsonl.gz"
 
     def __enter__(self):
-        self.recorder = subprocess.Popen(tethered([WARREN, "record", self.file, *self.cluster.urls]), stdout=subprocess.DEVNULL)
+        self.recorder = subprocess.Popen(tethered([WARREN, "watch", "--no-history", "--record", self.file, *self.cluster.urls]), stdout=subprocess.DEVNULL)
         time.sleep(25)
         return self
 

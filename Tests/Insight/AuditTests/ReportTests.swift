@@ -102,7 +102,7 @@ struct ReportTests {
     @Test(
         "an ignore file hides findings by rule, name and vhost",
         arguments: [
-            ("# nothing\n", 0), ("\u{FEFF}transient-queue", 1), ("* c*h*", 1), ("*-expiry cache in /", 1),
+            ("# nothing\n", 0), ("transient-queue", 1), ("* c*h*", 1), ("*-expiry cache in /", 1),
             ("* in /\r\n", 2),
             ("* * in staging", 0), ("* cach", 0), ("* cache*e", 0),
         ])

@@ -120,7 +120,8 @@ struct UpgradeTests {
         #expect(list.found == ["mirrored-queue jobs (fix)", "mirroring-policy ha", "mirroring-policy old (fix)"])
         #expect(
             list.items[2].command(at: "")
-                == #"rabbitmqctl set_policy --vhost / --priority 0 --apply-to all old '^it'\''s$' '{"max-length":5}'"#)
+                == #"rabbitmqctl set_policy --vhost / --priority 0 --apply-to all -- old '^it'\''s$' '{"max-length":5}'"#
+        )
         #expect(try checklist(survey(["3.13.7"], queues: queues, policies: policies), to: "4.2").severity == .note)
         let earlier = try checklist(survey(["3.12.14"], queues: queues, policies: policies), to: "4.2")
         #expect(Set(earlier.items.map(\.laterStep)) == [Version(4, 2)])

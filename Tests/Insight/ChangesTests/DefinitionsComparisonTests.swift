@@ -147,12 +147,12 @@ struct DefinitionsComparisonTests {
         #expect(throws: EndpointError.self) { try source(exports[1]).write(file: path) }
         #expect(try DefinitionsSource.read(file: path).definitions == source(exports[0]).definitions)
         for (text, reason) in [
-            (#"{"users": [{"name": 1}]}"#, "has an invalid value at users.0.name"),
-            (#"{"password": s3cret"#, "is not JSON"),
-            ("{}", "has no list of queues, users or other definitions"),
+            (#"{"users": [{"name": 1}]}"#, "users.0.name: this value is invalid (\(path))"),
+            (#"{"password": "s3cret""#, "the file is not JSON: it ends too early (\(path))"),
+            ("{}", "\(path) has no list of queues, users or other definitions"),
         ] {
             try text.write(toFile: path, atomically: false, encoding: .utf8)
-            #expect(throws: EndpointError.notBegun("the comparison", reason: "\(path) \(reason)")) {
+            #expect(throws: EndpointError.notBegun("the comparison", reason: reason)) {
                 try DefinitionsSource.read(file: path)
             }
         }

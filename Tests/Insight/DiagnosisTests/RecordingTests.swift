@@ -34,7 +34,7 @@ private struct Expectation: Decodable {
 private func lines(ofRecording name: String) throws -> [Data] {
     let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Recordings/\(name).jsonl.gz")
     var lines: [Data] = []
-    let isCutOff = try Recording.readLines(file.path(percentEncoded: false)) { lines.append($0) }
+    let isCutOff = try Recording.readLines(file.path(percentEncoded: false)) { line, _ in lines.append(line) }
     try #require(!isCutOff)
     return lines
 }

@@ -50,7 +50,7 @@ struct RecordedAnswers: Sendable {
             let earlierPaths = Set((answers[nil] ?? [:]).keys.map(\.withoutQuery))
             var lines: [Data] = []
             let file = Self.directory.appending(path: name + ".jsonl.gz").path(percentEncoded: false)
-            let isCutOff = try Recording.readLines(file) { lines.append($0) }
+            let isCutOff = try Recording.readLines(file) { line, _ in lines.append(line) }
             try #require(!isCutOff)
             for line in lines {
                 let head = try JSONDecoder().decode(Head.self, from: line)

@@ -35,7 +35,10 @@ extension Setting {
             guard let name = parameter.value.stringValue, name.utf8.count <= Limits.shortStringBytes else {
                 throw .refused(resource, reason: "the name of the cluster is text of up to 255 bytes")
             }
-        case .vhost(let vhost):
+        case .vhost(var vhost):
+            // Warren has no protection from deletion, and must not report one.
+            vhost.isProtected = false
+            stored = .vhost(vhost)
             if let type = vhost.defaultQueueType, !["classic", QuorumSettings.type].contains(type) {
                 throw .refused(resource, reason: "the default queue type is 'classic' or 'quorum', not '\(type)'")
             }

@@ -1,4 +1,5 @@
-package import WarrenConfig
+import WarrenConfig
+package import WarrenFiles
 import WarrenPanelKit
 import WarrenTerminal
 import Yams

@@ -1,6 +1,7 @@
 import Foundation
 import WarrenConfig
 import WarrenConsoleKit
+import WarrenFiles
 package import WarrenPanelKit
 import WarrenTerminal
 
@@ -46,7 +47,7 @@ package struct KeyMap: Sendable {
         guard let file = path.map({ URL(filePath: $0) }) ?? existingDefaultFile(environment) else { return standard }
         let text: String
         do throws(FileError) {
-            text = try YAMLFile.text(of: file)
+            text = try TextFile.read(file.path(percentEncoded: false))
         } catch {
             throw KeyFileErrors(errors: [error])
         }

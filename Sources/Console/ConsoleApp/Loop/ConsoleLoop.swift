@@ -169,7 +169,8 @@ private final class OpenBroker {
         settings.actionLog = options.actionLog
         let client = PollingClient(
             endpoints: broker.endpoints, interval: broker.interval, visible: PanelID.overview.resources,
-            queues: settings.queues, diagnosis: settings.diagnosis.recalling(settings.history)
+            queues: settings.queues, diagnosis: settings.diagnosis.recalling(settings.history),
+            isReadOnly: settings.isReadOnly
         ) {
             mailbox.post(latest: .monitor($0))
         }

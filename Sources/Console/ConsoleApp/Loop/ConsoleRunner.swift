@@ -4,6 +4,7 @@ import WarrenClusterPanels
 import WarrenConfig
 import WarrenConsoleKit
 import WarrenDrillModel
+import WarrenFiles
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenMonitor

@@ -1,5 +1,6 @@
 import WarrenChanges
 package import WarrenConfig
+package import WarrenFiles
 package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit

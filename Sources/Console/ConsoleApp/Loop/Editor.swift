@@ -1,6 +1,7 @@
 import Foundation
 import Synchronization
 import WarrenConfig
+import WarrenFiles
 
 /// The user's editor: `$VISUAL`, else `$EDITOR`, else `vi`.
 enum Editor {

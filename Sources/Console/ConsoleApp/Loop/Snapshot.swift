@@ -2,6 +2,7 @@ import WarrenChanges
 import WarrenConfig
 import WarrenConsoleKit
 import WarrenDiagnosis
+import WarrenFiles
 package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit

@@ -1,6 +1,7 @@
 import Foundation
 import WarrenConfig
 import WarrenConsoleKit
+import WarrenFiles
 import WarrenManagementModel
 import WarrenTerminal
 

@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenDiagnosis
 import WarrenManagementModel
 
@@ -28,6 +29,15 @@ package struct Preferences: Hashable, Sendable, Codable {
         self.theme = theme
         self.columns = columns
         self.orders = orders
+    }
+
+    /// Leaves out each entry that this version does not know.
+    package init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        theme = try fields.decodeIfKnown(.theme)
+        columns = try fields.decodeKnownValues(.columns) ?? [:]
+        orders = try fields.decodeKnownValues(.orders) ?? [:]
+        mutes = try fields.decodeKnownValues(.mutes)
     }
 
     /// Applies only the differences between `old` and `new`, so that two consoles that share the file do not overwrite

@@ -1,3 +1,4 @@
+import Foundation
 import WarrenBasics
 import WarrenConfig
 import WarrenDiagnosis
@@ -69,8 +70,7 @@ struct Notice: Hashable, Sendable {
         guard !notify.command.isEmpty else { return nil }
         let rest = count > lines.count ? [Figures.andMore(count - lines.count, before: "")] : []
         var command = UserCommand(words: notify.command, limit: notify.timeout, isOutputKept: false)
-        // Keep secrets from the command. A nil value removes the variable from its environment.
-        for name in notify.secretVariables { command.variables.updateValue(nil, forKey: name) }
+        command.variables = notify.changesHidingSecrets(in: ProcessInfo.processInfo.environment)
         command.input = (lines + rest).joined(separator: "\n") + "\n"
         command.variables["WARREN_EVENT"] = kind.rawValue
         command.variables["WARREN_SUMMARY"] = summary

@@ -1,4 +1,5 @@
 import Foundation
+import WarrenBasics
 import WarrenChanges
 import WarrenConsoleKit
 import WarrenManagementModel
@@ -58,7 +59,7 @@ struct SavePast: Hashable, Sendable {
                 let writer = try RecordingWriter(path: path)
                 try writer.add(past, events, of: broker)
                 writer.close()
-                mailbox.post(.done("saved; view it with 'warren replay \(path)'"))
+                mailbox.post(.done("saved; view it with 'warren replay \(path.shellWord)'"))
             } catch {
                 mailbox.post(.trouble("\(error)"))
             }

@@ -1,5 +1,6 @@
 import WarrenConfig
 import WarrenConsoleKit
+import WarrenFiles
 import Yams
 
 /// Reads a theme from YAML:

@@ -1,6 +1,7 @@
 import Foundation
-package import WarrenConfig
+import WarrenConfig
 package import WarrenConsoleKit
+package import WarrenFiles
 
 /// The available themes: the built-in ones, and the user's own in `$XDG_CONFIG_HOME/warren/themes/*.yaml`.
 package struct ThemeLibrary: Sendable {
@@ -77,7 +78,8 @@ package struct ThemeLibrary: Sendable {
 
     private static func load(_ file: URL) throws(FileError) -> Theme {
         let path = file.path(percentEncoded: false)
-        return try ThemeFile.parse(YAMLFile.text(of: file), name: name(ofFile: path), file: path)
+        return try ThemeFile.parse(
+            TextFile.read(file.path(percentEncoded: false)), name: name(ofFile: path), file: path)
     }
 
     private static func name(ofFile path: String) -> String {

@@ -35,7 +35,7 @@ final class UnattendedConsole {
         settings.actionLog = actionLog
         let client = PollingClient(
             endpoints: broker.endpoints, interval: broker.interval, visible: panel.resources, queues: settings.queues,
-            diagnosis: settings.diagnosis
+            diagnosis: settings.diagnosis, isReadOnly: settings.isReadOnly
         ) { mailbox.post(latest: .monitor($0)) }
         let monitor = MonitorState(endpoints: broker.endpoints.map(\.address), queues: settings.queues)
         let directory = BrokerDirectory(first: broker) { name, _ in throw EndpointError.notFound("context '\(name)'") }

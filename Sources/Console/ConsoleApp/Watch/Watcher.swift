@@ -26,8 +26,7 @@ package final class Watcher: Sendable {
         package var recording: RecordingWriter?
         /// A probe to run meanwhile, and the name of its queues.
         package var probe: (probe: any ConfirmProbing, name: QueueID)?
-        /// Whether to end if the broker refuses the user or never answers, or if the recording ends.
-        package var endsOnFailure = false
+        package var isReadOnly = false
 
         package init(name: String, endpoints: [PollingClient.Endpoint]) {
             self.name = name
@@ -72,7 +71,8 @@ package final class Watcher: Sendable {
         client = PollingClient(
             endpoints: settings.endpoints, interval: settings.interval,
             visible: Self.resources.union(followsFailovers ? Self.failoverResources : []),
-            queues: .fullest(in: settings.vhost), diagnosis: settings.diagnosis.recalling(settings.history)
+            queues: .fullest(in: settings.vhost), diagnosis: settings.diagnosis.recalling(settings.history),
+            isReadOnly: settings.isReadOnly
         ) { continuation.yield($0) }
     }
 
@@ -87,8 +87,7 @@ package final class Watcher: Sendable {
 
     /// Watches until the task is cancelled, and then closes the files. Call this only once.
     ///
-    /// - Throws: `EndpointError.notFound` if the vhost does not exist at the start. With ``Settings/endsOnFailure``,
-    ///   also the broker's error and `RecordingError`.
+    /// - Throws: `EndpointError.notFound` if the vhost does not exist at the start.
     package func run() async throws {
         // Polling runs in a task of its own, so that it continues after this task is cancelled. The probe then still
         // has to delete its queues and report that it has done so.
@@ -104,7 +103,7 @@ package final class Watcher: Sendable {
         await client.probe(nil, named: nil)
         past.finishPendingMoment()
         defer { recorder.close() }
-        try outlastingFailure { try recorder.writer?.add(past, [], of: settings.name) }
+        outlastingFailure { try recorder.writer?.add(past, [], of: settings.name) }
         if let failure { throw failure }
     }
 
@@ -118,7 +117,6 @@ package final class Watcher: Sendable {
         var hasFoundVhost = false
         var hasWarnedOfSilence = false
         for await state in states {
-            if settings.endsOnFailure { try Self.requireAccess(state) }
             // Events begin with the broker's first answer.
             if !state.hasData, !hasWarnedOfSilence, let error = state.status.error {
                 warn("\(error.message); it will be tried again")
@@ -141,7 +139,7 @@ package final class Watcher: Sendable {
             let events = eventHistory.takeUnsaved()
             events.forEach(tell)
             if recorder.writer != nil { past.record(state) }
-            try outlastingFailure { try recorder.save(state, past, events, of: settings.name) }
+            outlastingFailure { try recorder.save(state, past, events, of: settings.name) }
         }
     }
 
@@ -150,14 +148,8 @@ package final class Watcher: Sendable {
         return Check(state, muting: muting, vhost: settings.vhost, hasTimeout: false)
     }
 
-    private func outlastingFailure(_ work: () throws -> Void) throws {
-        do { try work() } catch let error where !settings.endsOnFailure { warn("\(error)") }
-    }
-
-    /// Throws if the broker refuses the user, or is unreachable and has never answered.
-    private static func requireAccess(_ monitor: MonitorState) throws {
-        if case .refused(let error) = monitor.status { throw error }
-        if case .unreachable(let error) = monitor.status, monitor.capabilities == nil { throw error }
+    private func outlastingFailure(_ work: () throws -> Void) {
+        do { try work() } catch { warn("\(error)") }
     }
 
     /// Whether the broker has listed the vhost; false until the list arrives. Throws if the list lacks the vhost.

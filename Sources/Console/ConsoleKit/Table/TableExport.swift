@@ -1,3 +1,5 @@
+import WarrenBasics
+
 /// A list as a table for other programs: comma-separated values (RFC 4180) with exact numbers.
 package struct TableExport: Hashable, Sendable {
     /// The kind of objects in the table, such as "queues". It is used in the file name.
@@ -22,19 +24,9 @@ package struct TableExport: Hashable, Sendable {
     /// The text of the file. Cells are quoted if necessary. A text that a spreadsheet would take for a formula gets an
     /// apostrophe in front.
     package var text: String {
-        var text = heads.map(Self.quoted).joined(separator: ",") + "\r\n"
-        for row in rows { text += row.map(Self.quoted).joined(separator: ",") + "\r\n" }
+        var text = heads.map(\.csvCell).joined(separator: ",") + "\r\n"
+        for row in rows { text += row.map(\.csvCell).joined(separator: ",") + "\r\n" }
         return text
-    }
-
-    /// A cell as it is written to the file, protected from being read as a formula or as several cells.
-    private static func quoted(_ cell: String) -> String {
-        // A number may begin with a sign; any other text must not begin like a formula.
-        let isFormula = cell.first.map { "=+-@\t\r".contains($0) } ?? false
-        let safeCell = isFormula && Double(cell) == nil ? "'" + cell : cell
-        // Compare scalars, because Swift treats CR LF as a single character.
-        let needsQuotes = safeCell.unicodeScalars.contains { $0 == "," || $0 == "\"" || $0 == "\n" || $0 == "\r" }
-        return needsQuotes ? "\"" + safeCell.replacing("\"", with: "\"\"") + "\"" : safeCell
     }
 
     /// A value without rounding; empty if it is not provided. A whole number is written without ".0", unless it is so

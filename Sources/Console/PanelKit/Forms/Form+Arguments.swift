@@ -107,7 +107,9 @@ extension Form {
     private static func parsedValue(_ text: String, isText: Bool) -> JSONValue? {
         if beginsLikeJSON(text) { return try? JSONDecoder().decode(JSONValue.self, from: Data(text.utf8)) }
         if isText { return .string(text) }
-        return Int(text).map(JSONValue.integer) ?? Bool(text).map(JSONValue.bool) ?? .string(text)
+        // A number must read back as it was typed, so that 01234 and +4930 stay text.
+        if let number = Int(text), String(number) == text { return .integer(number) }
+        return Bool(text).map(JSONValue.bool) ?? .string(text)
     }
 }
 

@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenDrillModel
 package import WarrenManagementModel
 
@@ -56,10 +57,8 @@ extension AuditReport {
     /// A SARIF message with this text. Braces and square brackets are escaped, because they would denote placeholders
     /// and links (SARIF 2.1.0 §3.11.5, §3.11.6).
     private static func message(_ text: String) -> JSONValue {
-        let escapes = [("\\", "\\\\"), ("[", "\\["), ("]", "\\]"), ("{", "{{"), ("}", "}}")]
-        var escapedText = text
-        for (character, escape) in escapes { escapedText = escapedText.replacing(character, with: escape) }
-        return ["text": .string(escapedText)]
+        let escapes: [Unicode.Scalar: String] = ["\\": "\\\\", "[": "\\[", "]": "\\]", "{": "{{", "}": "}}"]
+        return ["text": .string(text.replacingScalars { escapes[$0] })]
     }
 }
 

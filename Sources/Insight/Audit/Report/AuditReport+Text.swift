@@ -43,8 +43,8 @@ extension AuditReport {
     }
 
     package var markdown: [String] {
-        var lines = ["# Audit of \(Self.escaped(headline))", "", "**\(verdict)**"]
-        if !remarks.isEmpty { lines += [""] + remarks.map { "- \(Self.escaped($0))" } }
+        var lines = ["# Audit of \(headline.markdownEscaped)", "", "**\(verdict)**"]
+        if !remarks.isEmpty { lines += [""] + remarks.map { "- \($0.markdownEscaped)" } }
         return lines + markdownFindings + markdownGrades
     }
 
@@ -56,7 +56,7 @@ extension AuditReport {
             [
                 $0.severity.rawValue, $0.rule.rawValue, displayName($0.subject.id), $0.path.drawing, $0.loss, $0.remedy,
                 $0.rule.drill.rawValue,
-            ].map(Self.escaped)
+            ].map(\.markdownEscaped)
         }
         return ["", "## Findings", ""] + PlainTable.markdown(heads, rows)
     }
@@ -65,18 +65,9 @@ extension AuditReport {
         guard !grades.isEmpty else { return [] }
         let displayName = nameFormatter
         let rows = queuesByGrade.map { grade, queues in
-            [grade.rawValue, grade.meaning, queues.map(displayName).joined(separator: ", ")].map(Self.escaped)
+            [grade.rawValue, grade.meaning, queues.map(displayName).joined(separator: ", ")].map(\.markdownEscaped)
         }
         return ["", "## Queues", ""] + PlainTable.markdown(["Grade", "Meaning", "Queues"], rows)
     }
 
-    /// Escapes Markdown's markup, so that a queue's name cannot become a link or a picture.
-    private static func escaped(_ text: String) -> String {
-        var result = String.UnicodeScalarView()
-        for scalar in text.unicodeScalars {
-            if #"\`*_[]<>|&~$"#.unicodeScalars.contains(scalar) { result.append("\\") }
-            result.append(scalar)
-        }
-        return String(result)
-    }
 }

@@ -28,8 +28,6 @@ package struct IgnoreList: Sendable {
     /// Reads the text of a file. Empty lines, and lines that begin with `#`, are skipped.
     /// - Throws: If a line names no known rule or has another form.
     package init(_ text: String) throws(Problem) {
-        // Some editors begin a file with a byte order mark.
-        let text = text.trimmingPrefix("\u{FEFF}")
         for (line, content) in zip(1..., text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)) {
             var words = content.split(whereSeparator: \.isWhitespace)[...]
             guard let rulePattern = words.popFirst(), !rulePattern.hasPrefix("#") else { continue }

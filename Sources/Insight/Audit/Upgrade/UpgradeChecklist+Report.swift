@@ -58,40 +58,28 @@ extension UpgradeChecklist.Item {
         return (detail.isEmpty ? title : "\(title): \(detail)") + stepSuffix
     }
 
-    /// The fix as a shell command; nil if it has none, takes several requests, or could destroy messages.
+    /// The fix as a shell command; nil if it has none, takes several requests, could destroy messages, or has a name
+    /// that no shell can pass on.
     func command(at address: String) -> String? {
         guard !isFixDestructive else { return nil }
+        // A separate value that begins with a dash would be read as an option.
+        let vhostOption = id.vhost.utf8.starts(with: "-".utf8) ? ["--vhost=" + id.vhost] : ["--vhost", id.vhost]
         let words: [String]
         switch fix {
         case nil, .changes: return nil
-        case .enableFlag: words = ["rabbitmqctl", "enable_feature_flag", id.name]
-        case .convert: words = ["warren", "messages", "convert", address, "--vhost", id.vhost, id.name]
+        case .enableFlag: words = ["rabbitmqctl", "enable_feature_flag", "--", id.name]
+        case .convert: words = ["warren", "messages", "convert", address] + vhostOption + ["--", id.name]
+        case .replacePolicy(let policy) where policy.definition.isEmpty:
+            let verb = policy.isOperator ? "clear_operator_policy" : "clear_policy"
+            words = ["rabbitmqctl", verb] + vhostOption + ["--", id.name]
         case .replacePolicy(let policy):
-            let noun = policy.isOperator ? "operator_policy" : "policy"
-            let encoder = JSONEncoder()
-            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-            guard let definition = try? String(decoding: encoder.encode(policy.definition), as: UTF8.self) else {
-                return nil
-            }
-            words =
-                policy.definition.isEmpty
-                ? ["rabbitmqctl", "clear_\(noun)", "--vhost", id.vhost, id.name]
-                : [
-                    "rabbitmqctl", "set_\(noun)", "--vhost", id.vhost, "--priority", "\(policy.priority)", "--apply-to",
-                    policy.appliesTo,
-                    id.name, policy.pattern, definition,
-                ]
+            let verb = policy.isOperator ? "set_operator_policy" : "set_policy"
+            let options = vhostOption + ["--priority", "\(policy.priority)", "--apply-to", policy.appliesTo]
+            let operands = [id.name, policy.pattern, JSONValue.object(policy.definition).json]
+            words = ["rabbitmqctl", verb] + options + ["--"] + operands
         }
-        return words.map(Self.shellQuoted).joined(separator: " ")
-    }
-
-    private static func shellQuoted(_ word: String) -> String {
-        func isPlain(_ character: Character) -> Bool {
-            guard character.isASCII else { return false }
-            return character.isLetter || character.isNumber || "-_./:@".contains(character)
-        }
-        if !word.isEmpty, word.allSatisfy(isPlain) { return word }
-        return "'" + word.replacing("'", with: #"'\''"#) + "'"
+        guard words.allSatisfy(\.fitsShellWord) else { return nil }
+        return words.map(\.shellWord).joined(separator: " ")
     }
 
     package func json(at address: String) -> JSONValue {

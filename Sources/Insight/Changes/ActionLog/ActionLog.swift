@@ -1,5 +1,6 @@
 package import Foundation
 import WarrenConfig
+import WarrenFiles
 package import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenPOSIX

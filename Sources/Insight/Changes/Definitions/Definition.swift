@@ -157,10 +157,11 @@ extension BrokerDefinitions {
 }
 
 extension Definition {
-    /// The names under which a vhost's description, tags and default queue type appear as items.
+    /// The names under which a vhost's settings appear as items.
     static let description = "description"
     static let tags = "tags"
     static let defaultQueueType = "default queue type"
+    static let deletionProtection = "deletion protection"
 
     /// The items for a vhost. Each setting is a separate item, so that importing a file that has only the vhost's name
     /// does not erase its settings.
@@ -170,6 +171,7 @@ extension Definition {
         let queueTypeValue = vhost.defaultQueueType == "classic" ? nil : vhost.defaultQueueType.map(JSONValue.string)
         let settings: [(String, JSONValue?)] = [
             (description, descriptionValue), (tags, tagList(vhost.tags)), (defaultQueueType, queueTypeValue),
+            (deletionProtection, vhost.isProtected ? true : nil),
         ]
         let settingItems = settings.filter { _, value in value != nil }.map { name, value in
             Definition(ID(.vhostSetting, vhost.name, name), ["value": value], .setting(.vhost(vhost)))

@@ -83,6 +83,7 @@ extension DefinitionsComparison {
             case Definition.description: vhost.description = source.description
             case Definition.tags: vhost.tags = source.tags
             case Definition.defaultQueueType: vhost.defaultQueueType = source.defaultQueueType
+            case Definition.deletionProtection: vhost.isProtected = source.isProtected
             default: break
             }
             vhosts[source.name.exact] = vhost

@@ -224,6 +224,14 @@ package struct DefinitionsComparison: Hashable, Sendable {
         case .vhostSetting where name == Definition.description || name == Definition.tags:
             let exists = brokerItems[Definition.ID(.vhost, item.id.vhost)] != nil
             return exists && !broker.has(.editableVhosts) ? "cannot change this for an existing vhost" : nil
+        case .vhostSetting where name == Definition.deletionProtection && !broker.has(.deletionProtection):
+            return "cannot protect a vhost from deletion"
+        case .user where broker.has(.warrenAPI):
+            guard case .setting(.user(let user)) = item.content, let algorithm = user.hashingAlgorithm else {
+                return nil
+            }
+            let isKnown = ["sha256", "sha512", "md5"].contains { algorithm == "rabbit_password_hashing_" + $0 }
+            return isKnown ? nil : "cannot check a password with \(algorithm); create the user with a new password"
         case .policy where broker.has(.rejectsMirroringPolicies):
             return item.fields.keys.contains { $0.hasPrefix("ha-") }
                 ? "rejects queue mirroring policies; strip the mirroring keys" : nil
@@ -260,11 +268,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
 
     /// What was not compared, in whole sentences.
     package var notes: [String] {
-        var notes: [String] = []
-        let unknownKeys = request.source.unknownKeys.paths
-        if !unknownKeys.isEmpty {
-            notes.append("These keys of the file are unknown, and are not imported: \(Figures.some(unknownKeys)).")
-        }
+        var notes = [request.source.noteOnUnknownKeys].compactMap { $0 }
         if !saltedUsers.isEmpty {
             notes.append(
                 "Hashes are salted, so passwords are not compared; an import keeps the passwords of \(Figures.some(saltedUsers))."

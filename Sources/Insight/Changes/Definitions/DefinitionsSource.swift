@@ -1,6 +1,7 @@
 import Foundation
 import WarrenBasics
 import WarrenConfig
+import WarrenFiles
 package import WarrenManagementModel
 import WarrenMonitor
 
@@ -132,36 +133,32 @@ package struct DefinitionsSource: Hashable, Sendable {
     /// Reads a file in the format of RabbitMQ's export.
     /// - Throws: `EndpointError.notBegun` with what is wrong and where.
     package static func read(file path: String) throws(EndpointError) -> DefinitionsSource {
-        func failure(_ reason: String) -> EndpointError { .notBegun("the comparison", reason: "\(path) \(reason)") }
-        var status = stat()
-        guard stat(expanded(path), &status) == 0 else { throw failure("cannot be read: \(lastError)") }
-        // Reading a pipe or a device may never end.
-        guard status.st_mode & S_IFMT == S_IFREG else { throw failure("is not a regular file") }
-        guard status.st_size <= maxFileSize else { throw failure("is larger than \(Figures.bytes(maxFileSize))") }
         let definitions: BrokerDefinitions
         let unknownKeys: UnknownKeys
-        do {
-            let data = try Data(contentsOf: URL(filePath: expanded(path)))
-            definitions = try JSONDecoder().decode(BrokerDefinitions.self, from: data)
-            unknownKeys = UnknownKeys(in: try JSONDecoder().decode([String: JSONValue].self, from: data))
-        } catch let error as DecodingError {
-            throw failure(error.withoutValues)
+        do throws(FileError) {
+            let file = try JSONFile(path: expanded(path), maxBytes: maxFileSize)
+            definitions = try file.decode(BrokerDefinitions.self)
+            unknownKeys = UnknownKeys(in: try file.decode([String: JSONValue].self))
         } catch {
-            throw failure("cannot be read: \(error.systemReason)")
+            throw .notBegun("the comparison", reason: error.description)
         }
         // Every field is optional, so an unrelated JSON object decodes too.
         var withoutVersion = definitions
         withoutVersion.rabbitVersion = nil
         let hasAnyList = withoutVersion != BrokerDefinitions()
-        guard hasAnyList else { throw failure("has no list of queues, users or other definitions") }
+        guard hasAnyList else {
+            throw .notBegun("the comparison", reason: "\(path) has no list of queues, users or other definitions")
+        }
         return DefinitionsSource(name: path, definitions: definitions, unknownKeys: unknownKeys)
     }
 
     /// The contents of a definitions file.
-    package func json() throws -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: try encoder.encode(definitions), as: UTF8.self)
+    package func json() throws -> String { try definitions.printableJSON() }
+
+    /// A sentence that names the file's unknown keys; nil if it has none.
+    package var noteOnUnknownKeys: String? {
+        if unknownKeys.paths.isEmpty { return nil }
+        return "These keys of the file are unknown, and are left out: \(Figures.some(unknownKeys.paths))."
     }
 
     /// Writes a new file that only its owner can read.
@@ -193,7 +190,6 @@ package struct DefinitionsSource: Hashable, Sendable {
         return home + path.dropFirst()
     }
 
-    private static var lastError: String { String(cString: strerror(errno)).lowercased() }
 }
 
 /// A second broker whose definitions are compared with those of the console's own broker.
@@ -226,23 +222,6 @@ extension BrokerDefinitions.Declaration {
     /// The type of a queue; nil if the declaration names none. Since 3.13, RabbitMQ exports the type both in the `type`
     /// field and in the `x-queue-type` argument.
     package var queueType: String? { arguments["x-queue-type"]?.stringValue ?? type }
-}
-
-extension DecodingError {
-    /// What is wrong with a file and where. Foundation's own message is not used, because it may quote a password.
-    fileprivate var withoutValues: String {
-        func location(_ context: Context) -> String {
-            let path = context.codingPath.map { key in key.intValue.map(String.init) ?? key.stringValue }
-            return path.isEmpty ? "the top level" : path.joined(separator: ".")
-        }
-        return switch self {
-        case .keyNotFound(let key, let context): "has no '\(key.stringValue)' at \(location(context))"
-        case .dataCorrupted(let context) where context.codingPath.isEmpty: "is not JSON"
-        case .typeMismatch(_, let context), .valueNotFound(_, let context), .dataCorrupted(let context):
-            "has an invalid value at \(location(context))"
-        @unknown default: "is not JSON"
-        }
-    }
 }
 
 extension Inspecting {

@@ -4,7 +4,10 @@ import WarrenManagementModel
 /// `apply_to` and `virtual_hosts`.
 struct UnknownKeys: Hashable, Sendable {
     static let ofPolicy = ["vhost", "name", "pattern", "apply-to", "priority", "definition"]
-    /// The keys of the items in each list. Nil where brokers add keys of their own.
+    private static let ofVhostMetadata = ["description", "tags", "default_queue_type", "protected_from_deletion"]
+
+    /// The keys of the items in each list, including those that brokers export although they define nothing. Nil if the
+    /// items are not read.
     private static let known: [String: [String]?] = [
         "policies": ofPolicy,
         "queues": ["vhost", "name", "type", "durable", "auto_delete", "exclusive", "arguments"],
@@ -16,7 +19,9 @@ struct UnknownKeys: Hashable, Sendable {
         "global_parameters": ["name", "value"],
         "permissions": ["user", "vhost", "configure", "write", "read"],
         "topic_permissions": ["user", "vhost", "exchange", "write", "read"],
-        "users": nil, "vhosts": nil, "limits": nil,
+        "users": ["name", "password", "password_hash", "hashing_algorithm", "tags", "limits", "has_password"],
+        "vhosts": ofVhostMetadata + ["name", "metadata", "limits", "tracing", "dir"],
+        "limits": nil,
     ]
 
     /// Each key once, such as "virtual_hosts" or "apply_to in policies".
@@ -36,7 +41,10 @@ struct UnknownKeys: Hashable, Sendable {
             }
             guard let keys = entry else { continue }
             for case .object(let item) in items {
-                let unknown = item.keys.filter { !keys.contains($0) }
+                var unknown = item.keys.filter { !keys.contains($0) }
+                if list == "vhosts", case .object(let metadata)? = item["metadata"] {
+                    unknown += metadata.keys.filter { !Self.ofVhostMetadata.contains($0) }
+                }
                 found.formUnion(unknown.map { "\($0) in \(list)" })
                 if list == "policies", let name = item["name"]?.stringValue, let key = unknown.min() {
                     byPolicy[name] = key

@@ -1,6 +1,7 @@
 import Foundation
 import WarrenBasics
 import WarrenConfig
+import WarrenFiles
 import WarrenManagementModel
 package import WarrenMessagesModel
 

@@ -1,3 +1,5 @@
+package import WarrenBasics
+
 /// The problems that a user has muted. They stay in the log and are still counted.
 package struct Mutes: Hashable, Sendable, Codable {
     /// One kind of problem on one object.
@@ -17,7 +19,7 @@ package struct Mutes: Hashable, Sendable, Codable {
     private static let minSize = 0.1
 
     /// At most one mute for each key. Some may have expired.
-    package private(set) var all: [Mute] = []
+    @KnownElements package private(set) var all: [Mute] = []
 
     package init() {}
 

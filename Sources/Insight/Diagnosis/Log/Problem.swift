@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenManagementModel
 
 /// Something that is wrong on a broker, from the time it starts until it ends.
@@ -249,18 +250,18 @@ extension Problem: Codable {
         let key: Key
         let severity: Severity
         let objects: [BrokerObject]
-        let parent: Key?
+        let parent: Skippable<Key>?
         let begin, foundAt, seenAt: Seconds
         let isBeginKnown: Bool
         let summary: String
         let evidence: [String]
         let outlook: String?
-        let remedies: [Remedy]
+        @KnownElements var remedies: [Remedy]
         let clients: [Client]
         /// Missing in files from before version 0.4.
         let freshness: Freshness?
         let oldestMessage: MessageAge?
-        let precedingChanges: [ObservedChange]?
+        let precedingChanges: KnownElements<ObservedChange>?
         /// Missing in files from before version 0.6.
         let keyFigure: String?
         let consumers: [Consumer]?
@@ -272,20 +273,23 @@ extension Problem: Codable {
     package init(from decoder: any Decoder) throws {
         let record = try Record(from: decoder)
         self.init(
-            key: record.key, severity: record.severity, objects: record.objects, cause: record, parent: record.parent,
+            key: record.key, severity: record.severity, objects: record.objects, cause: record,
+            parent: record.parent?.value,
             begin: record.begin, isBeginKnown: record.isBeginKnown, foundAt: record.foundAt, seenAt: record.seenAt,
             freshness: record.freshness ?? .current, oldestMessage: record.oldestMessage,
-            precedingChanges: record.precedingChanges ?? [], consumers: record.consumers ?? [])
+            precedingChanges: record.precedingChanges?.wrappedValue ?? [], consumers: record.consumers ?? [])
     }
 
     /// Writes the text of its cause, without the chart.
     package func encode(to encoder: any Encoder) throws {
         try Record(
-            key: key, severity: severity, objects: objects, parent: parent, begin: begin, foundAt: foundAt,
+            key: key, severity: severity, objects: objects, parent: parent.map(Skippable.init), begin: begin,
+            foundAt: foundAt,
             seenAt: seenAt,
             isBeginKnown: isBeginKnown, summary: cause.summary, evidence: cause.evidence, outlook: cause.outlook,
             remedies: cause.remedies, clients: cause.clients, freshness: freshness, oldestMessage: oldestMessage,
-            precedingChanges: precedingChanges, keyFigure: cause.figure, consumers: consumers
+            precedingChanges: KnownElements(wrappedValue: precedingChanges), keyFigure: cause.figure,
+            consumers: consumers
         ).encode(to: encoder)
     }
 }

@@ -41,6 +41,20 @@ package struct ProblemLog: Sendable, Codable {
 
     package init() {}
 
+    /// Leaves out the problems and figures that this version does not know. An unknown gap still counts as one.
+    package init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        open = try fields.decode([Skippable<Problem>].self, forKey: .open).compactMap(\.value)
+        notChecked = try fields.decode([Skippable<Gap>].self, forKey: .notChecked).map { $0.value ?? .notRead }
+        roles = try fields.decodeKnownValues(.roles) ?? [:]
+        ages = try fields.decodeKnownValues(.ages)
+        uncounted = try fields.decodeKnownValues(.uncounted) ?? [:]
+        uncountedProtocols = try fields.decodeIfKnown(.uncountedProtocols) ?? []
+        balance = try fields.decodeIfKnown(.balance)
+        hasLooked = try fields.decode(Bool.self, forKey: .hasLooked)
+        revision = try fields.decode(Int.self, forKey: .revision)
+    }
+
     /// Makes a log from only a list of nodes, or from the reason why the broker does not respond.
     package init(nodes: [NodeInfo], contactFailure: String? = nil, at now: Seconds) {
         var diagnosis = Diagnosis()

@@ -9,6 +9,10 @@ final class TimelineReader: Sendable {
     /// The queues that this console last wanted the endpoint to watch.
     private let lastWanted = Mutex<[QueueID]?>(nil)
 
+    private let isReadOnly: Bool
+
+    init(isReadOnly: Bool = false) { self.isReadOnly = isReadOnly }
+
     /// Reads the new part of the timeline. If the endpoint does not watch `queues`, this updates its watch list and
     /// reads again, because an answer without these queues would drop their confirms from the cluster log.
     ///
@@ -22,6 +26,7 @@ final class TimelineReader: Sendable {
         }
         let seconds = Self.secondsToRequest(since: sinceKept)
         var answer = try await endpoint.timeline(seconds: seconds)
+        if isReadOnly, !(try await source.capabilities().isEmbedded) { return answer }
         let previousChoice = lastWanted.withLock { $0 }
         let hasEverChosenQueues = previousChoice != nil || queues?.isEmpty == false
         // Another console may use the watch list, so change it only if this one shows a timeline (`queues` is not nil)

@@ -48,18 +48,19 @@ package final class PollingClient: Sendable {
     ///   - countsQueues: If false, the broker always does the paging, even with many queues. See ``CountedQueues``.
     ///   - asksNodes: If false, the states of the nodes come only from the list of nodes.
     ///   - diagnosis: If nil, ``MonitorState/problems`` stays empty.
+    ///   - isReadOnly: If true, a remote broker's list of watched queues is left as it is.
     ///   - publish: Receives each new state.
     package init(
         endpoints: [Endpoint], interval: Duration = PollingLimits.defaultInterval,
         visible: Set<Resource> = [.overview, .nodes, .queues],
         queues: QueuePageRequest = QueuePageRequest(), countsQueues: Bool = true, asksNodes: Bool = true,
-        diagnosis: DiagnosisOptions? = nil,
+        diagnosis: DiagnosisOptions? = nil, isReadOnly: Bool = false,
         publish: @escaping @Sendable (MonitorState) -> Void
     ) {
         self.endpoints = endpoints
         self.publish = publish
         recall = diagnosis?.recall
-        timelineReaders = endpoints.map { _ in TimelineReader() }
+        timelineReaders = endpoints.map { _ in TimelineReader(isReadOnly: isReadOnly) }
         initialCore = MonitorCore(
             addresses: endpoints.map(\.address), interval: interval, visible: visible, queues: queues,
             countsQueues: countsQueues,

@@ -70,6 +70,11 @@ extension BrokerHistory {
         }
     }
 
+    /// How many runs have recorded something in this time, however short they were.
+    package func runCount(in times: ClosedRange<Double>) -> Int {
+        Set(segments.filter { $0.times.overlaps(times) }.map(\.run)).count
+    }
+
     /// The parts of a time in which a run watched for at least ``minWatchTime``, in order and without overlaps.
     package func stretches(in wanted: ClosedRange<Double>) -> [Stretch] {
         var all: [Stretch] = []

@@ -1,5 +1,6 @@
 import CWarrenZlib
 package import Foundation
+import WarrenBasics
 package import WarrenDiagnosis
 package import WarrenMonitor
 import WarrenPOSIX
@@ -82,10 +83,21 @@ package struct BrokerHistory: Hashable, Sendable {
     var knowledgePath: String { "\(directory)/known-\(viewer)\(Self.recordingSuffix)" }
 
     /// What the last run with the same user and vhost knew; nil if there was none, or if its file is damaged.
-    package func knowledge() -> Knowledge? {
+    package func knowledge() -> Knowledge? { knowledge(with: JSONDecoder()) }
+
+    /// Gives the file of knowledge another name if this version does not understand all of it, so that it is not
+    /// overwritten. It is then deleted only with the other files of its age.
+    func setUnknownKnowledgeAside() {
+        let decoder = JSONDecoder()
+        if let key = CodingUserInfoKey.skipsNothing { decoder.userInfo[key] = true }
+        if knowledge(with: decoder) == nil { rename(knowledgePath, "\(knowledgePath).unread-\(run)") }
+    }
+
+    private func knowledge(with decoder: JSONDecoder) -> Knowledge? {
         var knowledge: Knowledge?
-        let isCutOff = try? Recording.readLines(knowledgePath) { line in
-            knowledge = (try? JSONDecoder().decode(RecordingLine.self, from: line))?.knowledge
+        let isCutOff = try? Recording.readLines(knowledgePath) { line, lineNumber throws(RecordingError) in
+            if lineNumber == 1 { _ = try Recording.decodeHead(line, of: knowledgePath) }
+            knowledge = (try? decoder.decode(RecordingLine.self, from: line))?.knowledge
         }
         return isCutOff == false ? knowledge : nil
     }

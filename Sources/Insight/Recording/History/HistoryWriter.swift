@@ -4,6 +4,7 @@ import WarrenBasics
 import WarrenCluster
 import WarrenConfig
 package import WarrenDiagnosis
+import WarrenFiles
 import WarrenManagementModel
 package import WarrenMonitor
 import WarrenPOSIX
@@ -85,6 +86,7 @@ struct HistoryFiles {
     private var momentAt: Double?
     private var knowledgeDueAt = -Double.infinity
     private var knowledgeAffordableAt = -Double.infinity
+    private var hasWrittenKnowledge = false
     private var failedAt: Double?
 
     init(_ history: BrokerHistory, report: @escaping @Sendable (String) -> Void) {
@@ -204,6 +206,8 @@ struct HistoryFiles {
         let writer = try RecordingWriter(path: newPath, limit: .max)
         try writer.add(knowledge.lasting, of: history.broker)
         writer.close()
+        if !hasWrittenKnowledge { history.setUnknownKnowledgeAside() }
+        hasWrittenKnowledge = true
         guard rename(newPath, history.knowledgePath) == 0 else {
             throw RecordingError(description: String(cString: strerror(errno)))
         }

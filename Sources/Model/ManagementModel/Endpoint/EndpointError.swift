@@ -9,8 +9,8 @@ package indirect enum EndpointError: Error, Hashable, Sendable {
     case noManagement(_ address: String, reason: String)
     /// No complete reply in time. If the request was for a change, the change may or may not have been made.
     case timedOut(_ address: String, after: Duration)
-    /// The user, password or token is not accepted (401).
-    case unauthorized(_ address: String)
+    /// The user, password or token is not accepted (401). `reason` is the broker's, if it says more than that.
+    case unauthorized(_ address: String, reason: String? = nil)
     /// The user may not do this (403); `tagNeeded` is the missing user tag, `nil` if a permission is missing.
     case forbidden(_ resource: String, tagNeeded: String?)
     /// The object does not exist, or RabbitMQ hides it from this user (404, since 4.3).
@@ -91,7 +91,9 @@ extension EndpointError: CustomStringConvertible {
                 "\(address) has no management API (\(reason)); give the URL of the management plugin, usually port 15672"
             case .timedOut(let address, let limit):
                 "\(address) did not finish responding within \(limit.secondsText) s; it may be overloaded"
-            case .unauthorized(let address):
+            case .unauthorized(let address, let reason?):
+                "\(address) rejected the login: \(reason)"
+            case .unauthorized(let address, nil):
                 "\(address) rejected the login; check the username and password, or the token"
             case .forbidden(let resource, let tag?):
                 "access to \(resource) requires the '\(tag)' tag"
@@ -146,6 +148,8 @@ extension UnreachableReason {
     fileprivate var advice: String {
         switch self {
         case .certificate(.untrusted): "if it was issued by a private CA, use --cacertfile"
+        case .certificate(.expired): "renew it"
+        case .certificate(.notYetValid): "check the clocks of both machines"
         case .certificate: "check the host name, cacertfile, certfile and keyfile"
         case .connectionClosed, .other: "check that the broker and its management API are running"
         }
@@ -159,4 +163,8 @@ extension Duration {
         let tenths = components.attoseconds / attosecondsPerTenth
         return tenths == 0 ? "\(components.seconds)" : "\(components.seconds).\(tenths)"
     }
+}
+
+extension EndpointError {
+    package var isLoginRefused: Bool { if case .unauthorized = self { true } else { false } }
 }

@@ -1,3 +1,5 @@
+import WarrenBasics
+
 /// An endpoint that records cluster events and the publisher confirms of watched queues, in enough detail to show a
 /// failover. Warren's own cluster is such an endpoint.
 package protocol TimelineRecording: Sendable {
@@ -201,5 +203,18 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
     enum CodingKeys: String, CodingKey {
         case now, nodes, queues, events, clients
         case wallClock = "wall_clock"
+    }
+}
+
+extension ClusterTimeline {
+    /// Leaves out the events of a kind that this version does not know.
+    package init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        now = try fields.decode(Milliseconds.self, forKey: .now)
+        wallClock = try fields.decode(Double.self, forKey: .wallClock)
+        nodes = try fields.decode([Node].self, forKey: .nodes)
+        queues = try fields.decode([Queue].self, forKey: .queues)
+        events = try fields.decode([Skippable<Event>].self, forKey: .events).compactMap(\.value)
+        clients = try fields.decodeIfPresent(Clients.self, forKey: .clients)
     }
 }

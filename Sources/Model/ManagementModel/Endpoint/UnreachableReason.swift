@@ -12,8 +12,12 @@ package enum UnreachableReason: Hashable, Sendable {
 
     /// What is wrong with the broker's or the client's certificate.
     package enum CertificateProblem: Hashable, Sendable {
-        /// The broker's certificate has expired, or no known CA has issued it.
+        /// No known CA has issued the broker's certificate.
         case untrusted
+        /// The broker's certificate was valid until this day.
+        case expired(String)
+        /// The broker's certificate is valid from this day.
+        case notYetValid(String)
         /// The broker's certificate does not name the host.
         case wrongHost
         /// The broker requires a client certificate, and the client sent none.
@@ -22,8 +26,6 @@ package enum UnreachableReason: Hashable, Sendable {
         case clientCertificateUntrusted
         /// The broker has refused the client's certificate for another reason, for example because it has expired.
         case clientCertificateRejected
-        /// The client's private key does not belong to its certificate.
-        case clientKeyMismatch
     }
 }
 
@@ -42,7 +44,8 @@ extension UnreachableReason: CustomStringConvertible {
         case .certificate(.clientCertificateRequired): "it requires a client certificate"
         case .certificate(.clientCertificateUntrusted): "it does not trust the client's certificate"
         case .certificate(.clientCertificateRejected): "it rejects the client's certificate"
-        case .certificate(.clientKeyMismatch): "the client's key does not match its certificate"
+        case .certificate(.expired(let day)): "its certificate expired on \(day)"
+        case .certificate(.notYetValid(let day)): "its certificate is not valid before \(day)"
         case .other(let text): text
         }
     }

@@ -5,6 +5,8 @@ package struct VhostMetadata: Hashable, Sendable, Codable {
     package var tags: [String]
     /// The type of durable queues that are declared without one: "classic" or "quorum"; nil if the vhost names none.
     package var defaultQueueType: String?
+    /// Whether the broker refuses to delete the vhost. Setting a vhost can add this protection, but never lifts it.
+    package var isProtected = false
 
     /// Whether every field but the name has its default value.
     package var isPlain: Bool { self == VhostMetadata(name: name) }
@@ -19,6 +21,7 @@ package struct VhostMetadata: Hashable, Sendable, Codable {
     enum CodingKeys: String, CodingKey {
         case name, description, tags, metadata
         case defaultQueueType = "default_queue_type"
+        case isProtected = "protected_from_deletion"
     }
 
     /// Reads each field from the object itself or from its `metadata`, because RabbitMQ versions differ in this. A
@@ -32,6 +35,7 @@ package struct VhostMetadata: Hashable, Sendable, Codable {
         name = try outer.decodeIfPresent(String.self, forKey: .name) ?? ""
         description = try field(.description, String.self) ?? ""
         tags = try field(.tags, TagList.self)?.tags ?? []
+        isProtected = try field(.isProtected, Bool.self) ?? false
         // RabbitMQ writes "undefined" for none.
         defaultQueueType = try field(.defaultQueueType, String.self).flatMap { $0 == "undefined" ? nil : $0 }
     }
@@ -45,5 +49,6 @@ package struct VhostMetadata: Hashable, Sendable, Codable {
         try inner.encode(description, forKey: .description)
         try inner.encode(tags, forKey: .tags)
         try inner.encodeIfPresent(defaultQueueType, forKey: .defaultQueueType)
+        if isProtected { try inner.encode(true, forKey: .isProtected) }
     }
 }

@@ -194,6 +194,10 @@ extension BrokerTrait {
     /// - Source: measured on RabbitMQ 3.13.7
     package static let defaultTypeBreaksRedeclaring = BrokerTrait(rabbitMQ: .all)
 
+    /// A vhost can be protected from deletion over the management API.
+    /// - Source: observed on RabbitMQ 4.2.5 and 4.3.6; 4.0.5 lacks the path
+    package static let deletionProtection = BrokerTrait(rabbitMQ: .since(4, 1))
+
     /// The description and the tags of a vhost can be changed. LavinMQ answers 204 and keeps the old ones.
     /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and on LavinMQ 2.9.1
     package static let editableVhosts = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
@@ -409,7 +413,7 @@ extension BrokerTrait {
     package static let queuesWithoutStatistics = BrokerTrait(rabbitMQ: .since(3, 10))
 
     /// The management API supplies the counts of nodes that serve no metrics.
-    /// - Source: docs/console/connecting.md
+    /// - Source: docs/connect.md
     package static let countsQueuesOverAPI = BrokerTrait(rabbitMQ: .all)
 
     /// It can list all queues in one reply, with only some `columns`.

@@ -1,5 +1,6 @@
 import Testing
 import WarrenConsoleKit
+import WarrenFiles
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenQueuePanels

@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 import WarrenConfig
+import WarrenFiles
 import WarrenPanelKit
 import WarrenTerminal
 
@@ -94,7 +95,7 @@ func keyFilePlaces() throws {
     #expect {
         try KeyMap.load(path: nil, environment: environment)
     } throws: { error in
-        "\(error)" == "the file is not UTF-8 text (\(own.path))"
+        "\(error)" == "this line is not UTF-8; save the file as UTF-8 (\(own.path):1)"
     }
 }
 

@@ -82,7 +82,7 @@ func exporting() throws {
         lines[0] == "vhost,name,type,state,durable,auto_delete,exclusive,ready,unacked,messages,bytes,consumers,"
             + "publish_rate,deliver_rate,ack_rate,memory,node,policy,arguments")
     #expect(lines[1].hasPrefix("/,invoices,quorum,running,true,,,28400,50,28450,,1,310,190,190,143360,"))
-    #expect(table.text.contains("/,\"'=cmd|' /C calc'!A0,\"\"x\"\"\r\n\",classic"))
+    #expect(table.text.contains("/,\"'=cmd|' /C calc'!A0,\"\"x\"\"␍\n\",classic"))
     var other = try console(.channels)
     guard case .export(let channels)? = other.press([.control("s")]).first else {
         Issue.record("channels are not exported")

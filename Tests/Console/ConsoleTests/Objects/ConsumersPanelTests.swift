@@ -1,5 +1,6 @@
 import Foundation
 import Testing
+import WarrenFiles
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal

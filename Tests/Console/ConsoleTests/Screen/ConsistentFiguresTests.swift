@@ -17,7 +17,7 @@ private struct Replay {
     private static let steps = Result {
         var lines: [Data] = []
         let file = Repository.root.appending(path: "Tests/Insight/DiagnosisTests/Recordings/rabbitmq-4.3.jsonl.gz")
-        _ = try Recording.readLines(file.path(percentEncoded: false)) { lines.append($0) }
+        _ = try Recording.readLines(file.path(percentEncoded: false)) { line, _ in lines.append(line) }
         return try lines.dropFirst().map { try JSONDecoder().decode(DiagnosisStep.self, from: $0) }
     }
 

@@ -2,6 +2,7 @@ import Foundation
 import Testing
 import WarrenConfig
 import WarrenConsoleKit
+import WarrenFiles
 import WarrenTerminal
 import WarrenTestSupport
 

@@ -2,6 +2,7 @@ import Testing
 import WarrenConfig
 import WarrenConsoleKit
 import WarrenDrillModel
+import WarrenFiles
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenTerminal

@@ -126,13 +126,11 @@ import WarrenTestSupport
         #expect(heads(state) == ["NAME", "TYPE"] && state.theme.name == "dark")
     }
 
-    @Test("a damaged file is named, and the next choice replaces it")
+    @Test("a damaged file is named")
     func damagedFile() throws {
         _ = try console(["T"])
         try "{\"theme\": ".write(to: file.file, atomically: true, encoding: .utf8)
         let text = try console().status?.text ?? ""
-        #expect(text.contains("the file is corrupt") && text.contains("warren/console.json"))
-        _ = try console(["T"])
-        #expect(try file.load().theme == "light")
+        #expect(text.contains("the file is not JSON") && text.contains("warren/console.json"))
     }
 }

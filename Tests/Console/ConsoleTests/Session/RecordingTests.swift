@@ -84,7 +84,7 @@ private func watched() throws -> ConsoleState {
         try record()
         #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o600)
         var text = ""
-        _ = try Recording.readLines(path) { text += String(decoding: $0, as: UTF8.self) }
+        _ = try Recording.readLines(path) { line, _ in text += String(decoding: line, as: UTF8.self) }
         #expect(text.contains("shop") && !text.contains("hunter2"))
         #expect(#expect(throws: RecordingError.self) { try record() }?.description.contains("it exists") == true)
     }

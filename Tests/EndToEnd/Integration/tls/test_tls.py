@@ -40,8 +40,8 @@ def test_a_mistake_ends_the_start_and_says_what_to_do(tls):
     tls.files.write("empty")
     key = ["--tls-certificate", "server.pem", "--tls-key"]
     for options, text in [
-        (key + ["missing"], "the key file missing cannot be read: No such file"),
-        (key + ["."], "is no regular file"),
+        (key + ["missing"], "the key file cannot be used: the file does not exist (missing)"),
+        (key + ["."], "is not a regular file"),
         (key + ["server.pem"], "holds no private key"),
         (key + ["alice.key"], "does not fit the first certificate in server.pem"),
         (key + ["rsa.key"], "does not fit the first certificate in server.pem"),

@@ -2,6 +2,7 @@ import Foundation
 import WarrenConfig
 import WarrenConsoleKit
 import WarrenDiagnosis
+import WarrenFiles
 package import WarrenPanelKit
 import WarrenTerminal
 

@@ -13,6 +13,10 @@ extension Action {
         description: "measure the outages of the selected queue, or stop; at most ten queues",
         group: .list, needsSelection: true, footerRank: 3,
         run: { state in
+            let isKeptByRemoteBroker = state.monitor.recordsTimeline && state.monitor.capabilities?.isEmbedded == false
+            if isKeptByRemoteBroker, state.writeGuard.isReadOnly {
+                return [.note("watch: this console is read-only, so it shows the queues that others watch")]
+            }
             guard let newWatchList = state.failover.watchListTogglingTarget(state.monitor),
                 let id = state.failover.target(state.monitor)
             else {

@@ -2,6 +2,7 @@ import Foundation
 import WarrenBasics
 package import WarrenChanges
 import WarrenConfig
+import WarrenFiles
 package import WarrenManagementModel
 import WarrenMessagesModel
 package import WarrenPanelKit

@@ -1,17 +1,21 @@
-/// How large a JSON text is, measured without parsing it. A body is decoded only if it is within the limits.
-struct JSONExtent {
+package import Foundation
+
+/// How large a JSON text is, measured without parsing it. A text is decoded only if it is within the limits.
+package struct JSONExtent {
     /// The deepest nesting that is decoded. It allows for the 32 levels of an AMQP field table, plus the objects around
     /// such a table in a definitions file. A limit is needed because the time to decode a `JSONValue` grows with the
     /// square of its depth.
-    static let maxDepth = 40
+    package static let maxDepth = 40
 
     /// An estimate of the number of values: one for each comma, array and object.
-    private(set) var values = 0
+    package private(set) var values = 0
     /// The deepest nesting of arrays and objects.
-    private(set) var depth = 0
+    package private(set) var depth = 0
+    /// Whether the text closes every array and object that it opens.
+    package private(set) var isComplete = true
 
     /// Measures a text in UTF-8, which need not be valid JSON. Commas and brackets inside strings are not counted.
-    init(_ text: some Sequence<UInt8>) {
+    package init(_ text: Data) {
         var currentDepth = 0
         var isInString = false
         var isEscaped = false
@@ -30,5 +34,6 @@ struct JSONExtent {
             default: break
             }
         }
+        isComplete = currentDepth == 0
     }
 }

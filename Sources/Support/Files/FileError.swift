@@ -30,7 +30,7 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
 
 extension String {
     /// The text with each control character replaced by a space.
-    var withoutControls: String {
+    package var withoutControls: String {
         String(unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
     }
 }
