@@ -190,7 +190,8 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
         let readingsFile = try readings.map { try FileHandle(forWritingTo: URL(filePath: $0)) }
         let progress = ProgressLine()
         defer { progress.end() }
-        let mutes = try PreferencesFile(beside: .standard).load().mutes?[target.name]
+        let preferences = try Failure.reading("the muted problems") { try PreferencesFile(beside: .standard).load() }
+        let mutes = preferences.mutes?[target.name]
         let history = history.history(of: target)
         // Nagios may take standard error for the first line of the result.
         let writer = history.map { HistoryWriter($0) { [format] in if format != .nagios { Main.warn($0) } } }

@@ -97,6 +97,8 @@ struct MessagesCommand: Subcommand {
             // Standard input may hold different messages on each run, so never resume an earlier restore from it.
             let fromLine = fromLine ?? (names[0] == StandardStream.name ? 1 : nil)
             let savedFrom = try sourceQueue(ofFile: file, atLine: fromLine ?? 1)
+            if options.consent.dryRun { try checkLines(ofFile: file, from: fromLine ?? 1) }
+
             // As a precaution, the restore stops if the file mixes messages from several queues or vhosts. Naming the
             // target queue allows any source queue, and also giving `--vhost` allows any source vhost.
             let acceptsAnyQueue = queue != nil
@@ -110,6 +112,17 @@ struct MessagesCommand: Subcommand {
             try await options.run(preferring: preferredVhost, otherwise: savedFrom.vhost) { vhost in
                 let name = queue ?? savedFrom.name
                 return MoveOrder(from: QueueID(vhost: vhost, name: name), source: .file(source), to: .queue(name))
+            }
+        }
+
+        /// Throws at the line at which a restore would stop.
+        private func checkLines(ofFile file: String, from line: Int) throws {
+            do {
+                let reader = try MessageFileReader(path: file)
+                try reader.skip(to: line)
+                while try reader.next() != nil {}
+            } catch {
+                throw Failure(error.description, .no)
             }
         }
 

@@ -49,10 +49,11 @@ package struct SavedMessage: Hashable, Sendable {
 
     /// Decodes a line without its line break.
     /// - Throws: What is wrong with it, as the end of a sentence.
-    init(line: Data, _ decoder: JSONDecoder) throws(Flaw) {
+    init(line text: Data, _ decoder: JSONDecoder) throws(Flaw) {
         // The decoder would also take UTF-16, whose lines do not end where the reader ends them.
-        guard TextFile.text(of: line) != nil else { throw Flaw("it is not UTF-8") }
-        let line: Line = try Flaw.translatingErrors(in: line) { try decoder.decode(Line.self, from: line) }
+        guard TextFile.text(of: text) != nil else { throw Flaw("it is not UTF-8") }
+        let line: Line = try Flaw.translatingErrors(in: text) { try decoder.decode(Line.self, from: text) }
+        if let key = RepeatedKey(in: text) { throw Flaw("the key '\(key.name)' appears twice") }
         if line.body != nil, line.bodyBase64 != nil { throw Flaw("it has both body and body_base64") }
         let textBody: [UInt8]? = line.body.map { Array($0.utf8) }
         guard let body = textBody ?? line.bodyBase64.map(Array.init) else {

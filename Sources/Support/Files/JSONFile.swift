@@ -17,8 +17,14 @@ package struct JSONFile {
         }
     }
 
-    /// - Throws: With the line of a mistake in the syntax, or else the path of the value that does not fit.
+    /// - Throws: With the line of a mistake in the syntax or of a repeated key, or else the path of the value that does not fit.
     package func decode<Value: Decodable>(_ type: Value.Type) throws(FileError) -> Value {
+        let value = try decodeLeniently(type)
+        guard let key = RepeatedKey(in: data) else { return value }
+        throw FileError(file: path, line: key.line, field: key.name, reason: "this key appears twice")
+    }
+
+    private func decodeLeniently<Value: Decodable>(_ type: Value.Type) throws(FileError) -> Value {
         do {
             return try JSONDecoder().decode(type, from: data)
         } catch DecodingError.keyNotFound(let key, let context) {

@@ -53,6 +53,7 @@ def test_empty_lines_crlf_and_a_byte_order_mark_change_nothing_in_saved_messages
     (saved(headers=[{"type": "int32", "value": 7}]), "a header has no name"),
     (saved(headers=[{"name": "n", "type": "int32", "value": 7, "unit": "s"}]), "the key 'unit' is unknown"),
     (saved(properties={"priority": 300}), "a number does not fit its type"),
+    (saved()[:-1] + ', "body": "edited"}', "the key 'body' appears twice"),
     (saved(body_base64="AA=="), "both body and body_base64"),
     (f"[{saved()}]", "one message on each line; use jq -c '.[]'"),
     (json.dumps(json.loads(saved()), indent=2), "one message on each line; use jq -c ."),
@@ -68,6 +69,8 @@ def test_a_saved_message_that_is_not_understood_is_refused_with_its_line_and_the
 def test_only_a_last_line_that_is_cut_off_is_called_truncated(place):
     mistaken = restore(place, f"{saved()}\n{saved(body={'id': 3})}")
     assert "body has the wrong type" in mistaken.stdout and "truncated" not in mistaken.stdout, mistaken
+    dry = place.messages("restore", place.folder / "saved.jsonl", "q", "--dry-run")
+    assert dry.returncode == 1 and "line 2 of" in dry.stderr, dry
     cut = place.messages("restore", write(place, "cut.jsonl", f"{saved()}\n{saved()}".encode()[:-70]), "q", "--yes")
     assert "truncated" in cut.stdout, cut
 
@@ -99,8 +102,9 @@ def test_the_saved_messages_and_copies_of_0_6_are_restored_whole(place, pattern)
     (b'{\n"queues": [\n{"name": "a"}\n{"name": "b"}\n]\n}\n', ["d.json:4", "not JSON"]),
     (b'{"queues": [\n{"name": "caf\xe9"}]}', ["d.json:2", "not UTF-8"]),
     (b'{"queues": [{"name": "a"}', ["ends too early"]),
+    (b'{"queues": [],\n"queues": [{"name": "a"}]}', ["d.json:2", "queues: this key appears twice"]),
     (b'{"queues": [{"name": 7}]}', ["queues.0.name"]),
-    (b'{"queues": ' + b"[" * 100_000, ["nested more than 40 deep"])], ids=["comma", "latin-1", "cut", "type", "nesting"])
+    (b'{"queues": ' + b"[" * 100_000, ["nested more than 40 deep"])], ids=["comma", "latin-1", "cut", "twice", "type", "nesting"])
 def test_an_error_in_definitions_names_its_place_and_cause(place, content, words):
     refused = run(place.binary, "audit", "--file", write(place, "d.json", content))
     assert refused.returncode == 2 and all(word in refused.stderr for word in words), refused
@@ -180,6 +184,9 @@ def test_a_check_starts_with_the_state_of_0_6_and_a_mute_that_it_does_not_know(p
     preferences.write_text(preferences.read_text().replace("wait-limit-exceeded", "from-the-future"))
     checked = run(*tethered([place.binary, "check", "--context", "shop", "--for", "0", "--fail-on", "never"], place.environment))
     assert checked.returncode == 0, checked
+    preferences.write_text("{oops}")
+    refused = run(*tethered([place.binary, "check", "--context", "shop", "--for", "0"], place.environment))
+    assert refused.returncode == 2 and "console.json:1" in refused.stderr, refused
 
 
 # Addresses, forms and commands
