@@ -131,12 +131,15 @@ def test_an_import_leaves_out_a_user_whose_hash_warren_cannot_check(place, new_w
 
 
 @on_4_3
-def test_a_backup_brings_back_the_protection_of_a_vhost_from_deletion(new_place, rabbitmq):
+@pytest.mark.parametrize("is_of_one_vhost", [False, True])
+def test_a_backup_brings_back_the_protection_of_a_vhost_from_deletion(new_place, rabbitmq, is_of_one_vhost):
     place = new_place(rabbitmq)
     protection = f"vhosts/{place.vhost}/deletion/protection"
     assert rabbitmq.api("POST", protection, {})[0] < 300
-    exported = json.loads(run(place.binary, "definitions", "export", rabbitmq.url(), "-").stdout)
-    file = write(place, "d.json", json.dumps({"vhosts": [vhost for vhost in exported["vhosts"] if vhost["name"] == place.vhost]}))
+    exported = json.loads(run(place.binary, "definitions", "export", rabbitmq.url(), "-", *["--vhost", place.vhost] * is_of_one_vhost).stdout)
+    if not is_of_one_vhost:
+        exported = {"vhosts": [vhost for vhost in exported["vhosts"] if vhost["name"] == place.vhost]}
+    file = write(place, "d.json", json.dumps(exported))
     rabbitmq.api("DELETE", protection)
     differences = place.warren("definitions", "diff", file)
     assert differences.returncode == 1 and "deletion protection" in differences.stdout, differences

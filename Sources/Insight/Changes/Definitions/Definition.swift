@@ -179,6 +179,12 @@ extension Definition {
         return [Definition(ID(.vhost, vhost.name), [:], .setting(.vhost(vhost)))] + settingItems
     }
 
+    static func protection(ofVhost name: String) -> Definition {
+        var vhost = VhostMetadata(name: name)
+        vhost.isProtected = true
+        return Definition(ID(.vhostSetting, name, deletionProtection), ["value": true], .setting(.vhost(vhost)))
+    }
+
     /// The items for a user and the user's limits. The password hash is not compared, because it is salted and so
     /// differs on every broker.
     fileprivate static func of(_ user: UserInfo) -> [Definition] {

@@ -54,7 +54,11 @@ package struct DefinitionsComparison: Hashable, Sendable {
         brokerItems = here.definitions.items()
         unexportedUsers = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
         // The items of a single vhost's export name no vhost, so they are placed in the requested one.
-        let sourceItems = source.items(in: source.areOfOneVhost ? request.vhost : nil)
+        var sourceItems = source.items(in: source.areOfOneVhost ? request.vhost : nil)
+        if request.source.isVhostProtected, let vhost = request.vhost {
+            let protection = Definition.protection(ofVhost: vhost)
+            sourceItems[protection.id] = protection
+        }
         // A source without a list for some kind of item says nothing about the broker's items of that kind.
         let comparableBrokerIDs = brokerItems.keys.filter { source.has($0.kind) }
         let allIDs = Set(sourceItems.keys).union(comparableBrokerIDs)

@@ -12,6 +12,8 @@ package struct DefinitionsSource: Hashable, Sendable {
 
     /// The maximum size of a file in bytes, which equals the limit for a broker's reply.
     static let maxFileSize = 64 << 20
+    /// The key under `metadata` in RabbitMQ's export of one vhost.
+    private static let protectionKey = "protected_from_deletion"
 
     /// The file's path, the context's name or the broker's address, without a password.
     package var name: String
@@ -20,6 +22,8 @@ package struct DefinitionsSource: Hashable, Sendable {
     /// Users that the broker has but does not export: those of Warren's option `--user`.
     var unexportedUsers: [String] = []
     var unknownKeys = UnknownKeys()
+    /// For the definitions of one vhost, which have no list of vhosts: whether it is protected from deletion.
+    var isVhostProtected = false
 
     /// A copy without the keys that mirror classic queues, which RabbitMQ 4 refuses. A policy with no other key is left
     /// out.
@@ -43,6 +47,10 @@ package struct DefinitionsSource: Hashable, Sendable {
         let isWholeBroker = vhost == nil
         if !isWholeBroker { source = source.withoutVhosts }
         source.correctExport(exchanges: try await endpoint.everyExchange(vhost: vhost), namesVhosts: isWholeBroker)
+        if let vhost, try await endpoint.capabilities().has(.deletionProtection) {
+            let vhosts = try await endpoint.vhosts()
+            source.isVhostProtected = vhosts.contains { $0.name.exact == vhost.exact && $0.isProtected == true }
+        }
         guard isWholeBroker else { return source }
         let settings = try await endpoint.settings([.user, .vhost], vhost: nil, name: nil)
         // RabbitMQ 3.10 exports only the names of vhosts.
@@ -134,11 +142,11 @@ package struct DefinitionsSource: Hashable, Sendable {
     /// - Throws: `EndpointError.notBegun` with what is wrong and where.
     package static func read(file path: String) throws(EndpointError) -> DefinitionsSource {
         let definitions: BrokerDefinitions
-        let unknownKeys: UnknownKeys
+        let fields: [String: JSONValue]
         do throws(FileError) {
             let file = try JSONFile(path: expanded(path), maxBytes: maxFileSize)
             definitions = try file.decode(BrokerDefinitions.self)
-            unknownKeys = UnknownKeys(in: try file.decode([String: JSONValue].self))
+            fields = try file.decode([String: JSONValue].self)
         } catch {
             throw .notBegun("the comparison", reason: error.description)
         }
@@ -149,11 +157,20 @@ package struct DefinitionsSource: Hashable, Sendable {
         guard hasAnyList else {
             throw .notBegun("the comparison", reason: "\(path) has no list of queues, users or other definitions")
         }
-        return DefinitionsSource(name: path, definitions: definitions, unknownKeys: unknownKeys)
+        var source = DefinitionsSource(name: path, definitions: definitions, unknownKeys: UnknownKeys(in: fields))
+        if case .object(let metadata)? = fields["metadata"] {
+            source.isVhostProtected = metadata[protectionKey] == true
+        }
+        return source
     }
 
     /// The contents of a definitions file.
-    package func json() throws -> String { try definitions.printableJSON() }
+    package func json() throws -> String {
+        guard isVhostProtected else { return try definitions.printableJSON() }
+        var fields = try JSONDecoder().decode([String: JSONValue].self, from: JSONEncoder().encode(definitions))
+        fields["metadata"] = .object([Self.protectionKey: true])
+        return try fields.printableJSON()
+    }
 
     /// A sentence that names the file's unknown keys; nil if it has none.
     package var noteOnUnknownKeys: String? {
