@@ -313,8 +313,8 @@ def test_an_import_names_the_messages_that_its_policies_drop_and_warns_of_nothin
     place.declare("jobs", "classic")
     place.publish("jobs", 50)
     file = place.folder / "definitions.json"
-    for pattern, warnings in ("^jobs", ["beyond a limit of 10 messages", "is left out: A length limit drops 40 messages"]), ("^mail", []):
+    for pattern, warnings, end in ("^jobs", ["is left out: A length limit drops 40 messages"], "nothing was imported"), ("^mail", [], "nothing was sent"):
         file.write_text(json.dumps({"vhosts": [{"name": place.vhost}, {"name": "new"}], "queues": [{"vhost": "new", "name": "a", "durable": True}],
                                     "policies": [{"vhost": place.vhost, "name": "limit", "pattern": pattern, "definition": {"max-length": 10}}]}))
         *said, last = place.warren("definitions", "import", file).stderr.splitlines()
-        assert "nothing was sent" in last and len(said) == len(warnings) and all(map(str.__contains__, said, warnings)), said
+        assert end in last and len(said) == len(warnings) and all(map(str.__contains__, said, warnings)), said

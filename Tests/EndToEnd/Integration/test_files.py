@@ -141,7 +141,7 @@ def test_a_backup_brings_back_the_protection_of_a_vhost_from_deletion(new_place,
         exported = {"vhosts": [vhost for vhost in exported["vhosts"] if vhost["name"] == place.vhost]}
     file = write(place, "d.json", json.dumps(exported))
     rabbitmq.api("DELETE", protection)
-    differences = place.warren("definitions", "diff", file)
+    differences = place.warren("definitions", "diff", file, "--vhost", place.vhost)
     assert differences.returncode == 1 and "deletion protection" in differences.stdout, differences
     imported = place.warren("definitions", "import", file, "--yes")
     is_protected = rabbitmq.api("GET", f"vhosts/{place.vhost}")[1]["protected_from_deletion"]

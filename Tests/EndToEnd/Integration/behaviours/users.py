@@ -115,7 +115,9 @@ def topic_permissions(bench):
 
 
 def requests_of(bench, member):
-    """The status of each kind of request of a user, with the reason of a refusal."""
+    """The status of each kind of request of a user, with the reason of a refusal.
+
+    RabbitMQ 3.10 shows the limits of all users to anyone, so test_management_rights.py compares those with 4.3."""
     vhost = member.vhost
     bench.channel().queue_declare("q")
     policy = {"pattern": "^none$", "apply-to": "queues", "definition": {"max-length": 1}}
@@ -124,7 +126,7 @@ def requests_of(bench, member):
         connections channels consumers queues queues/V queues/V/q queues/V/q/bindings queues/none
         exchanges exchanges/V exchanges/V/amq.direct bindings bindings/V policies policies/V operator-policies
         operator-policies/V parameters parameters/vhost-limits/V global-parameters vhost-limits vhost-limits/V
-        user-limits user-limits/guest users users/guest permissions topic-permissions definitions/V""".split()] + [
+        users users/guest permissions topic-permissions definitions/V""".split()] + [
         ("PUT", "policies/V/p", policy), ("PUT", "operator-policies/V/p", policy),
         ("PUT", "vhost-limits/V/max-queues", {"value": 9}), ("PUT", "queues/V/new", {}),
         ("DELETE", "global-parameters/none", None), ("DELETE", "users/none", None), ("DELETE", "vhosts/none", None)]
