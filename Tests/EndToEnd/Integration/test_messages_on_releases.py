@@ -157,7 +157,7 @@ def test_an_mqtt_device_gets_a_restored_command_under_its_topic(protocols, relea
     sender = connect("office")
     sender.publish("plant/pump/stop", b"now", qos=1).wait_for_publish(60)
     saved = place.messages("save", subscription, place.folder / "file", "--take", "--yes")
-    assert saved.returncode == 1 and "published over MQTT loses its expiry time" in saved.stderr, saved
+    assert saved.returncode == 1 and "published over MQTT. Each loses its expiry time" in saved.stderr, saved
     saved = place.messages("save", subscription, place.folder / "file", "--take", "--yes", "--allow-conversion")
     assert "1 message saved" in saved.stdout, saved
     assert place.messages("restore", place.folder / "file", "--yes").returncode == 0
