@@ -30,7 +30,7 @@ package struct RestoreNotes: Sendable {
     /// The path of the note that holds the ``restoredLines``.
     private let linesPath: String
     private let history: History?
-    /// The numbers of the lines that earlier restores have published to this target, whichever selection they used.
+    /// The numbers of the lines that earlier restores have published to this target, with or without a filter.
     package let restoredLines: IndexSet
     /// Whether the part of the file that existed at the latest restore has changed since.
     private var isEdited = false

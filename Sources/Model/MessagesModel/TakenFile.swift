@@ -11,7 +11,7 @@ package struct TakenFile: Sendable {
     package let path: String
     /// The numbers of the lines that were restored, from 1.
     package var restored = IndexSet()
-    /// Whether the marker cannot be read, so that nobody knows which lines were restored.
+    /// Whether the marker cannot be read. It is then unknown which lines were restored.
     package private(set) var isDamaged = false
 
     /// Reads the marker of a file; nil if it has none.
