@@ -145,8 +145,8 @@ let client: [Target] = [
     module(
         "Client/ManagementClient",
         [
-            "ClientTLS", "Files", "ManagementModel", "MessagesModel", "POSIX", "Proxy", "AsyncHTTPClient", "Logging",
-            "NIOCore", "NIOHTTP1", "NIOHTTPCompression", "NIOPosix", "NIOSOCKS", "NIOSSL",
+            "Basics", "ClientTLS", "Files", "ManagementModel", "MessagesModel", "POSIX", "Proxy", "AsyncHTTPClient",
+            "Logging", "NIOCore", "NIOHTTP1", "NIOHTTPCompression", "NIOPosix", "NIOSOCKS", "NIOSSL",
         ], flags: small),
     module(
         "Client/AMQPClient",
@@ -308,7 +308,7 @@ let tests: [Target] = [
     test("Broker/ServerTLSTests", ["ServerTLS", "TestSupport", "NIOCore", "NIOEmbedded", "SwiftASN1"]),
     test("Broker/SimulationTests", ["AMQP", "Basics", "Engine", "Journal", "ManagementModel", "Raft", "TestSupport"]),
     test("Model/AMQPTests", ["AMQP", "Basics", "POSIX"]),
-    test("Model/ManagementModelTests", ["ManagementModel"]),
+    test("Model/ManagementModelTests", ["Basics", "ManagementModel", "TestSupport"]),
     test("Model/TopologyTests", ["Basics", "ManagementModel", "Topology"]),
     test("Support/PatternTests", ["Pattern"]),
     test("Support/TidyTests", ["TestSupport", "CWarrenTestWidth"]),

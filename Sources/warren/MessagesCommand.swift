@@ -434,7 +434,7 @@ struct MessagesCommand: Subcommand {
             async throws -> MoveTally
         {
             var order = order
-            var printedWarnings: [String] = []
+            var printedWarnings: [Caution.Kind] = []
             let readingOrder = order.look
             let readingPlan = try await MovePlan.read(readingOrder, at: endpoint)
             let requeueMayDropMessages = readingPlan.isHarmedByReturn
@@ -452,7 +452,7 @@ struct MessagesCommand: Subcommand {
                 if !yes { try await changes.reconfirm((.move(order), BlastRadius(plan))) }
                 // The user has confirmed without reviewing where each message goes, and is not asked again.
                 order.isReviewed = false
-                printedWarnings = MoveNotice(plan).warnings
+                printedWarnings = MoveNotice(plan).cautions.map(\.kind)
             } else if !MoveNotice(readingPlan).warnings.isEmpty || !MoveNotice(readingPlan).harms.isEmpty {
                 // Confirm only the reading now. The move gets its own question once the origins are known.
                 try await confirm(readingPlan, changes, heading: heading)
@@ -468,7 +468,7 @@ struct MessagesCommand: Subcommand {
         /// `order.isReviewed` is set, the user is shown the origins and asked first. Otherwise the user has already
         /// confirmed, and only warnings that are not among `printedWarnings` are printed.
         private func readAndSendBack(
-            _ order: MoveOrder, _ changes: ShellChanges, after printedWarnings: [String],
+            _ order: MoveOrder, _ changes: ShellChanges, after printedWarnings: [Caution.Kind],
             at endpoint: RemoteEndpoint,
             heading: String
         ) async throws -> MoveTally {
@@ -487,7 +487,7 @@ struct MessagesCommand: Subcommand {
                 if listedOrder.isReviewed {
                     try await confirm(plan, changes, heading: heading)
                 } else {
-                    for warning in MoveNotice(plan).warnings where !printedWarnings.contains(warning) {
+                    for warning in MoveNotice(plan).cautions.filter({ !printedWarnings.contains($0.kind) }).sentences {
                         Main.standardError(warning.visible)
                     }
                 }

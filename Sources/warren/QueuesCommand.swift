@@ -116,7 +116,7 @@ struct QueuesCommand: Subcommand {
 
         func run() async throws {
             try await change.run(on: words, asksAlways: false, needsVhosts: true) { ids, endpoint, _ in
-                let vhosts = try await endpoint.vhosts()
+                let vhosts = try await endpoint.reader.vhosts()
                 guard let vhost = vhosts.first(where: { $0.name.exact == ids[0].vhost.exact }) else {
                     throw EndpointError.notFound("vhost '\(ids[0].vhost)'")
                 }

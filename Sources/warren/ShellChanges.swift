@@ -84,13 +84,13 @@ struct ShellChanges: Sendable {
     /// Plans all orders, and names each that cannot be carried out.
     /// - Throws: If there is one, so that nothing is changed.
     func plan(_ orders: [ChangeOrder]) async throws -> [Plan] {
-        let statisticsInterval = try await executor.clients.endpoint.capabilities().statisticsInterval
+
         var plans: [Plan] = []
         var firstError: EndpointError?
         for order in orders where firstError?.isUnanswered != true {
             do {
                 var radius = try await executor.plan(order, sharing: reads ?? SharedReads())
-                radius.statisticsInterval = statisticsInterval
+                radius.statisticsInterval = try await executor.clients.endpoint.capabilities().statisticsInterval
                 plans.append((order, radius))
             } catch {
                 Main.warn("\(order.title): \(error.reason)")

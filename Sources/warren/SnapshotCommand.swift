@@ -82,10 +82,9 @@ struct SnapshotCommand: AsyncParsableCommand, LoggingCommand {
         let needsDiagnosis = printsScreen || panel == .diagnosis || panel == .queues
         let snapshot = try await remote.adding(addresses, for: .reading).snapshot(
             of: panel, size: size ?? ConsoleSession.snapshotSize, diagnoses: needsDiagnosis,
-            withAllPages: printsTable)
-        guard printsTable, snapshot.isList else { return print(try formatted(snapshot)) }
-        if let missingRowsNote = snapshot.gap { Main.warn(missingRowsNote) }
-        print(snapshot.table.joined(separator: "\n"))
+            withAllPages: !printsScreen)
+        if !printsScreen, snapshot.isList, let missingRowsNote = snapshot.gap { Main.warn(missingRowsNote) }
+        print(printsTable && snapshot.isList ? snapshot.table.joined(separator: "\n") : try formatted(snapshot))
     }
 
     private func formatted(_ snapshot: Snapshot) throws -> String {

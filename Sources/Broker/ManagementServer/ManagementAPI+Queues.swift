@@ -34,7 +34,7 @@ extension ManagementAPI {
 
     /// All queues, sorted by vhost and name.
     func allQueues(vhost: String?) async throws -> [QueueInfo] {
-        try await endpoint.everyQueue(vhost: vhost).sorted(byID: \.id)
+        try await endpoint.reader.queues(in: vhost).sorted(byID: \.id)
     }
 
     func queue(_ request: APIRequest) async throws -> APIReply {

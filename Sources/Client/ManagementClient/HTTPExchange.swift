@@ -123,6 +123,8 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
         reply = HTTPTransport.Reply(
             status: Int(head.status.code), body: ByteBuffer(), retryAfter: head.headers.first(name: "Retry-After"),
             location: head.headers.first(name: "Location"))
+        let milliseconds = head.headers.first(name: "LavinMQ-Stats-Interval").flatMap { UInt32($0) }
+        reply?.statisticsInterval = milliseconds.map { .milliseconds($0) }
         let announcedSize = head.headers.first(name: "Content-Length").flatMap { Int($0) } ?? 0
         return checkSizeLimit(announcedSize, on: task.eventLoop)
     }

@@ -40,6 +40,8 @@ final class HTTPTransport: Sendable {
         var body: ByteBuffer
         var retryAfter: String?
         var location: String?
+        /// The interval of its statistics that LavinMQ names in every reply since 2.11.
+        var statisticsInterval: Duration?
         /// From sending the request to the end of the reply.
         var time = Duration.zero
         /// The bytes of the body after decompression, including those that went to a sink.
@@ -259,6 +261,16 @@ final class HTTPTransport: Sendable {
         } catch {
             throw .malformed("\(what) is not JSON")
         }
+    }
+
+    /// Decodes an object that is only shown or judged. RabbitMQ accepts arguments that are nested deeper than the decoder
+    /// allows, so their innermost part is replaced with a note.
+    static func decodeObject<Value: Decodable>(_ body: ByteBuffer, what: String) throws(EndpointError) -> Value {
+        if let value: Value = try? decode(body, what: what) { return value }
+        let flattened = body.withUnsafeReadableBytes {
+            JSONList.flattened($0, beyond: 32, placeholder: #""(nested too deeply to be read)""#)
+        }
+        return try decode(ByteBuffer(bytes: flattened), what: what)
     }
 
     static func encode(_ value: some Encodable) throws(EndpointError) -> ByteBuffer {

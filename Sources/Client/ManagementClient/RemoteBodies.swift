@@ -147,32 +147,25 @@ struct GetReply: Decodable {
 }
 
 /// A list in a reply: one page if the broker supports pages, otherwise a bare list.
-enum RemoteList<Item: Decodable & Sendable>: Decodable {
-    case page(Page<Item>)
-    case whole([Item])
+struct RemoteList<Item: Decodable & Sendable>: Decodable {
+    var page: Page<Item>
+    /// False for a plain array.
+    let isPaged: Bool
 
-    var items: [Item] {
-        switch self {
-        case .page(let page): page.items
-        case .whole(let items): items
-        }
-    }
+    var items: [Item] { page.items }
 
-    /// This list with other items. A page keeps its page number and page count.
+    /// This list with other items. It keeps its page number and page count.
     func replacingItems<Other>(by others: [Other]) -> RemoteList<Other> {
-        guard case .page(let page) = self else { return .whole(others) }
         var other = page.replacingItems(by: others)
-        // The new page has worked out its page count from the changed totals, so put the original one back.
         other.pageCount = page.pageCount
-        return .page(other)
+        return RemoteList<Other>(page: other, isPaged: isPaged)
     }
+}
 
+extension RemoteList {
     init(from decoder: any Decoder) throws {
-        if (try? decoder.unkeyedContainer()) != nil {
-            self = .whole(try [Item](from: decoder))
-        } else {
-            self = .page(try Page(from: decoder))
-        }
+        isPaged = (try? decoder.unkeyedContainer()) == nil
+        page = isPaged ? try Page(from: decoder) : Page(whole: try [Item](from: decoder))
     }
 }
 

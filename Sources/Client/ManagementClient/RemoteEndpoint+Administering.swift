@@ -93,6 +93,10 @@ extension RemoteEndpoint {
         } catch {
             // For a missing exchange, the broker answers with HTTP status 400 and puts the 404 into the reason.
             if case .refused(_, let reason) = error, reason.hasPrefix("404 NOT_FOUND") { throw .notFound(resource) }
+            // Since 4.3.8 and 4.4.1, RabbitMQ refuses at once during an alarm, so the result is not in doubt.
+            if case .server(503, let reason) = error, reason.contains("resource alarm") {
+                throw .refused(resource, reason: reason)
+            }
             throw error
         }
     }

@@ -1,3 +1,4 @@
+import NIOCore
 import NIOHTTP1
 package import WarrenManagementModel
 
@@ -29,7 +30,7 @@ extension RemoteEndpoint: Configuring {
     private func everySetting(_ kind: Setting.Kind) async throws(EndpointError) -> [Setting] {
         switch kind {
         case .user, .userLimit:
-            let users: [UserInfo] = try await get("/api/users", "the list of users", tag: "administrator")
+            let users: [UserInfo] = try await getAll("/api/users", "the list of users", tag: "administrator")
             return users.map(Setting.user)
                 + users.flatMap { Self.limits($0.limits, of: $0.name) }.map(Setting.userLimit)
         case .globalParameter:
@@ -44,12 +45,12 @@ extension RemoteEndpoint: Configuring {
             let vhosts: [VhostLimits] = try await get("/api/vhost-limits", "the limits of vhosts", tag: "management")
             return vhosts.flatMap { Self.limits($0.value, of: $0.vhost) }.map(Setting.vhostLimit)
         case .permission:
-            let all: [PermissionInfo] = try await get(
+            let all: [PermissionInfo] = try await getAll(
                 "/api/permissions", "the list of permissions", tag: "administrator")
             return all.map(Setting.permission)
         case .topicPermission:
             guard try await capabilities().has(.topicPermissions) else { return [] }
-            let all: [TopicPermissionInfo] = try await get(
+            let all: [TopicPermissionInfo] = try await getAll(
                 "/api/topic-permissions", "the list of topic permissions", tag: "administrator")
             return all.map(Setting.topicPermission)
         case .operatorPolicy: return try await operatorPolicies(vhost: nil).map(Setting.operatorPolicy)
@@ -148,7 +149,7 @@ extension RemoteEndpoint: Configuring {
 
     /// - Throws: `forbidden` without the tag policymaker.
     package func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo] {
-        let all: [ParameterInfo] = try await get("/api/parameters", "the list of parameters", tag: "policymaker")
+        let all: [ParameterInfo] = try await getAll("/api/parameters", "the list of parameters", tag: "policymaker")
         return all.filter { vhost == nil || $0.vhost.exact == vhost.exact }
     }
 
@@ -178,9 +179,14 @@ extension RemoteEndpoint: Configuring {
         return try await get(Self.definitionsPath(vhost), "the definitions", tag: "administrator")
     }
 
-    /// Imports definitions. If RabbitMQ or LavinMQ refuses an item, the items before it stay imported.
+    /// Large definitions are sent in several requests, in an order in which each item finds what it refers to.
     package func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError) {
-        try await change(.POST, Self.definitionsPath(vhost), "the definitions", body: definitions)
+        let size = try HTTPTransport.encode(definitions).readableBytes
+        guard size > RemoteLimits.maxRequestSize, let (first, second) = definitions.halves else {
+            return try await change(.POST, Self.definitionsPath(vhost), "the definitions", body: definitions)
+        }
+        try await add(first, vhost: vhost)
+        try await add(second, vhost: vhost)
     }
 
     private static func definitionsPath(_ vhost: String?) -> String {

@@ -1,3 +1,4 @@
+import Synchronization
 package import WarrenManagementModel
 
 /// The recent history of metrics, which RabbitMQ and LavinMQ keep as samples.
@@ -17,6 +18,7 @@ extension RemoteEndpoint: HistoryKeeping {
             }
         var samples: [KeptSample] = []
         var brokerTime: Double?
+        let logInterval = statisticsPace.withLock(\.interval) ?? EndpointCapabilities.usualInterval
         for (span, step) in subject.resolutions {
             let query = series.map { "\($0)_age=\(span)&\($0)_incr=\(step)" }.joined(separator: "&")
             let answer: Samples = try await get("\(path)?\(query)", "the history", tag: "management")
@@ -25,7 +27,7 @@ extension RemoteEndpoint: HistoryKeeping {
             brokerTime = brokerTime ?? newestTime
             let delay = min(max((brokerTime ?? 0) - (newestTime ?? 0), -Double(step)), Double(step))
             let coveredAge = samples.first?.age
-            let older = KeptSample.all(in: answer, span: span, step: step)
+            let older = KeptSample.all(in: answer, span: span, step: step, logInterval: logInterval)
                 .map { KeptSample(age: $0.age + .seconds(delay), figures: $0.figures) }
                 .filter { sample in coveredAge.map { sample.age > $0 } ?? true }
             samples = older + samples
@@ -51,18 +53,19 @@ extension KeptSample {
 
     /// The span of a one-minute chart, in seconds: 13 steps of 5 s, for the samples that are from 0 to 60 s old.
     static let minuteSpan = 65
-    /// The seconds between the values in a log of LavinMQ.
-    private static let logStep = 5
-
     /// Extracts the samples from the API's reply about one object, oldest first. They cover the last `span` seconds, at
     /// intervals of `step` seconds.
-    /// The broker's clock may differ from the local one, so the newest sample counts as now.
-    static func all(in answer: Samples, span: Int = KeptSample.minuteSpan, step: Int = 5) -> [KeptSample] {
+    /// The broker's clock may differ from the local one, so the newest sample counts as now. `logInterval` is the time
+    /// between the values in a log of LavinMQ.
+    static func all(
+        in answer: Samples, span: Int = KeptSample.minuteSpan, step: Int = 5,
+        logInterval: Duration = EndpointCapabilities.usualInterval
+    ) -> [KeptSample] {
         var reportedSeries: [TimedSeries] = []
         var figuresByAge = [[Figure: Double]](repeating: [:], count: span / step)
         for figure in Figure.allCases {
             // LavinMQ's log has a fixed interval, so it can be used only if that is the requested step.
-            if let log = answer.logs[figure.rawValue], step == logStep {
+            if let log = answer.logs[figure.rawValue], logInterval == .seconds(step) {
                 for (stepsAgo, value) in zip(figuresByAge.indices, log.reversed()) {
                     figuresByAge[stepsAgo][figure] = value
                 }

@@ -9,11 +9,18 @@ extension RemoteEndpoint {
         return page
     }
 
-    package func everyExchange(vhost: String?) async throws(EndpointError) -> [ExchangeInfo] {
-        guard let exchanges: [ExchangeInfo] = try await wholeList(.exchanges, in: vhost) else {
-            return try await everyPage(in: vhost, exchanges)
-        }
-        return await completed(exchanges)
+    package func allExchanges(in vhost: String?) async throws(EndpointError) -> Page<ExchangeInfo>? {
+        guard var list: Page<ExchangeInfo> = try await wholeList(.exchanges, in: vhost) else { return nil }
+        list.items = await completed(list.items)
+        return list
+    }
+
+    package func singleExchange(_ id: ObjectID) async throws(EndpointError) -> ExchangeInfo? {
+        guard id.name.urlProblem == nil, !id.name.isEmpty else { return nil }
+        let path = Self.path("exchanges", id) + "?disable_stats=true"
+        var exchange: ExchangeInfo = try await getObject(path, Self.title("exchange", id))
+        translateNames(of: &exchange)
+        return exchange
     }
 
     private func completed(_ exchanges: [ExchangeInfo]) async -> [ExchangeInfo] {
@@ -37,7 +44,7 @@ extension RemoteEndpoint {
             case .all(let vhost?): ("/api/bindings/\(vhost.percentEncoded)", "vhost '\(vhost)'")
             case .all(nil): ("/api/bindings", "every vhost")
             }
-        return try await getList(path, "the bindings of \(owner)", tag: "management").items
+        return try await getAll(path, "the bindings of \(owner)", tag: "management")
     }
 
     /// One page of the client connections. Without the tag "monitoring", LavinMQ and RabbitMQ list only the user's own.
@@ -51,25 +58,22 @@ extension RemoteEndpoint {
         return request.page(of: try await trackedConnections(), name: \.name, vhost: \.vhost)
     }
 
-    package func everyConnection(vhost: String?) async throws(EndpointError) -> [ConnectionInfo] {
-        guard let connections: [ConnectionInfo] = try await wholeList(.connections, in: vhost) else {
-            return try await everyPage(in: vhost, connections)
-        }
-        await clients.learn(connections, areAll: vhost == nil)
-        guard connections.isEmpty, areStatisticsOff else { return connections }
-        return try await trackedConnections().filter { vhost == nil || $0.vhost.exact == vhost.exact }
+    package func allConnections(in vhost: String?) async throws(EndpointError) -> Page<ConnectionInfo>? {
+        guard let list: Page<ConnectionInfo> = try await wholeList(.connections, in: vhost) else { return nil }
+        await clients.learn(list.items, areAll: vhost == nil)
+        guard list.items.isEmpty, areStatisticsOff else { return list }
+        return Page(whole: try await trackedConnections().filter { vhost == nil || $0.vhost.exact == vhost.exact })
     }
 
     /// A long list has only the names of the clients that are known already, so that it costs one request.
-    package func everyChannel(vhost: String?) async throws(EndpointError) -> [ChannelInfo] {
+    package func allChannels(in vhost: String?) async throws(EndpointError) -> Page<ChannelInfo>? {
         if let channels = await channelsFromMetrics() {
-            return channels.filter { vhost == nil || $0.vhost.exact == vhost.exact }
+            return Page(whole: channels.filter { vhost == nil || $0.vhost.exact == vhost.exact })
         }
-        guard let channels: [ChannelInfo] = try await wholeList(.channels, in: vhost) else {
-            return try await everyPage(in: vhost, channels)
-        }
-        let isShort = channels.count <= EndpointCapabilities.largestPage
-        return await addingClientNames(to: channels, at: \.connectionDetails, mayAsk: isShort)
+        guard var list: Page<ChannelInfo> = try await wholeList(.channels, in: vhost) else { return nil }
+        let isShort = list.itemCount <= EndpointCapabilities.largestPage
+        list.items = await addingClientNames(to: list.items, at: \.connectionDetails, mayAsk: isShort)
+        return list
     }
 
     /// Nil unless the metrics replace the statistics.
@@ -108,9 +112,8 @@ extension RemoteEndpoint {
     /// The consumers of a vhost, or of all that the user may see.
     package func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo] {
         if let consumers = await figures()?.consumers(in: vhost) { return consumers }
-        let consumers: [ConsumerInfo] = try await getList(
-            Self.path(of: .consumers, in: vhost), "the list of consumers", tag: "management"
-        ).items
+        let consumers: [ConsumerInfo] = try await getAll(
+            Self.path(of: .consumers, in: vhost), "the list of consumers", tag: "management")
         return await addingClientNames(to: try await correctingActiveConsumers(consumers))
     }
 
@@ -180,10 +183,10 @@ extension RemoteEndpoint {
     ///
     /// - Throws: Also if the reply exceeds ``RemoteLimits/maxReplySize``, which bounds the memory that it takes.
     private func wholeList<Item: Decodable & Sendable>(_ kind: ListKind, in vhost: String?) async throws(EndpointError)
-        -> [Item]?
+        -> Page<Item>?
     {
         guard try await capabilities().has(.buildsWholeLists) else { return nil }
-        return try await getList(kind.path(in: vhost), kind.title(in: vhost), tag: kind.tag).items
+        return try await getList(kind.path(in: vhost), kind.title(in: vhost), tag: kind.tag).page
     }
 
     /// The requested page of a list, or the first page if the list has shrunk and that page no longer exists.
@@ -206,10 +209,8 @@ extension RemoteEndpoint {
     ) async throws(EndpointError) -> Page<Item> {
         let list: RemoteList<Item> = try await getList(
             kind.path(in: request.vhost) + request.query, kind.title(in: request.vhost), tag: kind.tag)
-        switch list {
-        case .page(let page): return page
-        case .whole(let items): return request.page(of: items, name: name, vhost: vhostOf)
-        }
+        guard !list.isPaged else { return list.page }
+        return request.page(of: list.items, name: name, vhost: vhostOf)
     }
 }
 

@@ -6,7 +6,7 @@ extension RemoteEndpoint {
     package func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         let resource = Self.title(ofVhost: vhost) ?? "the list of policies"
-        let policies: [PolicyInfo] = try await get("/api/policies\(scope)", resource, tag: "policymaker")
+        let policies: [PolicyInfo] = try await getAll("/api/policies\(scope)", resource, tag: "policymaker")
         return policies.sorted { ($0.vhost, $0.name) < ($1.vhost, $1.name) }
     }
 
@@ -16,7 +16,7 @@ extension RemoteEndpoint {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         let policies: [PolicyInfo]
         do throws(EndpointError) {
-            policies = try await get("/api/operator-policies\(scope)", "the operator policies", tag: "management")
+            policies = try await getAll("/api/operator-policies\(scope)", "the operator policies", tag: "management")
         } catch .notFound {
             return []
         }
@@ -25,24 +25,6 @@ extension RemoteEndpoint {
             policy.isOperator = true
             return policy
         }
-    }
-
-    /// Lists every queue in one reply, without statistics. For 10,000 queues on RabbitMQ, this is three times as fast
-    /// as with statistics, and ten times as fast as reading page by page.
-    package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
-        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
-        return try await get(
-            "/api/queues\(scope)?disable_stats=true", Self.title(ofVhost: vhost) ?? "the list of queues",
-            tag: "management")
-    }
-
-    /// The queues that hold messages. Only their names, message counts and sizes are filled in.
-    package func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
-        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
-        let queues: [QueueInfo] = try await get(
-            "/api/queues\(scope)?columns=vhost,name,messages,message_bytes,message_bytes_persistent",
-            Self.title(ofVhost: vhost) ?? "the list of queues", tag: "management")
-        return queues.filter { ($0.messages ?? 0) > 0 }
     }
 
     /// - Throws: `refused` if the broker rejects the definition, `forbidden` without the tag policymaker.

@@ -27,17 +27,65 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Lists all queues in one request, with only the columns that a `QueueOutline` needs.
-    package func queueOutlines() async throws(EndpointError) -> [QueueOutline] {
-        try await getList(
+    /// RabbitMQ formats every queue for each page, so the pages of 3,000 queues cost it twice as much as one list. One list
+    /// also shows them at one moment.
+    package func allQueues(in vhost: String?, with figures: QueueFigures) async throws(EndpointError) -> Page<
+        QueueInfo
+    >? {
+        let query =
+            switch figures {
+            case .settings: "?disable_stats=true"
+            case .counts: try await capabilities().listsWithoutStatistics ? Self.countsQuery : ""
+            case .statistics: ""
+            case .contents: "?columns=vhost,name,messages,message_bytes,message_bytes_persistent"
+            }
+        // Only the pages can make up for missing statistics.
+        if figures == .statistics, areStatisticsOff || areStatisticsFailing { return nil }
+        let request = QueuePageRequest(vhost: vhost)
+        var list: Page<QueueInfo>
+        do throws(EndpointError) {
+            list = try await getUnpaged(request.unpagedPath + query, Self.listTitle(request), tag: "management").page
+        } catch let error where figures == .counts || figures == .statistics {
+            switch error {
+            // The list may be too long or too slow for one reply, or its statistics may fail.
+            case .malformed, .timedOut, .server(500, _), .server(504, _), .notFound, .refused: return nil
+            default: throw error
+            }
+        }
+        guard list.isWhole else { return nil }
+        for index in list.items.indices where list.items[index].node == nil { addNode(to: &list.items[index]) }
+        return list
+    }
+
+    /// Asks for the queue's own counts in place of the statistics.
+    static let countsQuery = "?disable_stats=true&enable_queue_totals=true"
+
+    package func singleQueue(_ id: QueueID, with figures: QueueFigures) async throws(EndpointError) -> QueueInfo? {
+        guard id.name.urlProblem == nil else { return nil }
+        let broker = try await capabilities()
+        guard figures == .settings || figures == .counts, broker.listsWithoutStatistics else {
+            return try await queue(vhost: id.vhost, name: id.name)
+        }
+        guard broker.has(.countsSingleQueues) else { return nil }
+        do throws(EndpointError) {
+            let queue: QueueInfo = try await getObject(
+                Self.path("queues", id) + Self.countsQuery, Self.title("queue", id))
+            // Only the list describes a queue that is down.
+            return queue.messages != nil || queue.type == .stream ? queue : nil
+        } catch .malformed, .server(500, _) {
+            return nil
+        }
+    }
+
+    package func allQueueOutlines() async throws(EndpointError) -> [QueueOutline]? {
+        try await getUnpaged(
             "/api/queues?disable_stats=true&columns=" + QueueOutline.columns, "the list of queues", tag: "management",
             lifetime: ReplyCache.longLifetime
         ).items
     }
 
-    /// The counts of all queues. A Warren broker sends them in one reply, with only the columns that are needed.
-    package func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry] {
-        guard try await capabilities().has(.cheapColumns) else { return try await queueCountsByPage() }
+    package func allQueueCounts() async throws(EndpointError) -> [QueueCounts.Entry]? {
+        guard try await capabilities().has(.cheapColumns) else { return nil }
         let counters = ["deliver_get", "ack", "deliver_no_ack", "get_no_ack"].map { ",message_stats.\($0)" }
         let columns = "vhost,name,type,messages,messages_ready,messages_unacknowledged,consumers" + counters.joined()
         return try await getList(
@@ -109,11 +157,7 @@ extension RemoteEndpoint {
     /// is sorted and paged here.
     private func page(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         let list: RemoteList<QueueInfo> = try await getList(request.path, Self.listTitle(request), tag: "management")
-        var page: Page<QueueInfo>
-        switch list {
-        case .page(let brokerPage): page = brokerPage
-        case .whole(let queues): page = try request.page(of: queues)
-        }
+        var page = list.isPaged ? list.page : try request.page(of: list.items)
         for index in page.items.indices where page.items[index].node == nil { addNode(to: &page.items[index]) }
         return page
     }

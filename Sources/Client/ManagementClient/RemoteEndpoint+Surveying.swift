@@ -1,10 +1,6 @@
 package import WarrenManagementModel
 
 extension RemoteEndpoint: Surveying {
-    /// The maximum length of a name filter in bytes. It keeps the request line below 4,096 bytes, the limit of some
-    /// proxies.
-    private static let maxFilterLength = 3_500
-
     /// The query string that asks for the recent samples of these series, such as "lengths" or "msg_rates".
     private static func samplesQuery(_ series: String..., span: Int = KeptCounters.span, step: Int = KeptCounters.step)
         -> String
@@ -25,18 +21,18 @@ extension RemoteEndpoint: Surveying {
         queue: QueueInfo, samples: KeptCounters, timestamp: Int?
     ) {
         let query = Self.samplesQuery("lengths", "msg_rates", span: span, step: step)
-        let answer: WithSamples<QueueInfo> = try await get(
-            Self.path("queues", id) + query, Self.title("queue", id), tag: "management")
+        let answer: WithSamples<QueueInfo> = try await getObject(
+            Self.path("queues", id) + query, Self.title("queue", id))
         return (answer.object, answer.samples.counters, answer.samples.timestamp)
     }
 
     /// Reads several queues with their recent samples. The request is `GET /api/queues` with `lengths_age` and
-    /// `msg_rates_age`, filtered by a regular expression that matches the queues' names. Names that do not fit into the
-    /// filter are left out.
+    /// `msg_rates_age`, filtered by a regular expression that matches the queues' names.
     package func queuesWithPast(_ ids: [QueueID]) async throws(EndpointError) -> [(
         queue: QueueInfo, past: KeptCounters
     )] {
-        let filter = Self.nameFilter(matching: ids)
+        let patterns = Set(ids.map(\.name)).sorted().map { Self.pattern(matching: $0) }
+        let filter = "^(\(patterns.joined(separator: "|")))$".percentEncoded
         // The filter also matches queues with the same names in other vhosts. There may be hundreds of those, so the
         // page has room for only some of them.
         let roomForNamesakes = ids.count
@@ -44,23 +40,9 @@ extension RemoteEndpoint: Surveying {
         let paging = "&page=1&page_size=\(pageSize)&use_regex=true&name=\(filter)"
         let vhosts = ids.map(\.vhost).distinctNames
         let scope = vhosts.count == 1 ? "/" + vhosts[0].percentEncoded : ""
-        let page: Page<WithSamples<QueueInfo>> = try await get(
-            "/api/queues" + scope + Self.samplesQuery("lengths", "msg_rates") + paging, "the history of the queues",
-            tag: "management")
+        let page: Page<WithSamples<QueueInfo>> = try await getObject(
+            "/api/queues" + scope + Self.samplesQuery("lengths", "msg_rates") + paging, "the history of the queues")
         return page.items.filter { ids.contains($0.object.id) }.map { ($0.object, $0.samples.counters) }
-    }
-
-    /// A percent-encoded regular expression for as many of the queues' names as fit into ``maxFilterLength``.
-    private static func nameFilter(matching ids: [QueueID]) -> String {
-        var remainingBytes = Self.maxFilterLength
-        let patterns = Set(ids.map(\.name)).sorted().map { Self.pattern(matching: $0) }
-        var fittingPatterns: [String] = []
-        for pattern in patterns {
-            remainingBytes -= "\(pattern)|".percentEncoded.utf8.count
-            guard remainingBytes >= 0 else { break }
-            fittingPatterns.append(pattern)
-        }
-        return "^(\(fittingPatterns.joined(separator: "|")))$".percentEncoded
     }
 
     /// A regular expression that matches a name, and possibly others. Every byte except an ASCII letter or digit

@@ -57,8 +57,7 @@ extension RemoteEndpoint {
 
     /// Adds the message counts to a single queue that was read without statistics.
     func addCounts(to queue: inout QueueInfo, title: String) async throws(EndpointError) {
-        let totals: QueueInfo = try await get(
-            Self.path("queues", queue.id) + "?disable_stats=true&enable_queue_totals=true", title, tag: "management")
+        let totals: QueueInfo = try await getObject(Self.path("queues", queue.id) + Self.countsQuery, title)
         queue.messages = totals.messages
         queue.messagesReady = totals.messagesReady
         queue.messagesUnacknowledged = totals.messagesUnacknowledged
@@ -98,7 +97,7 @@ extension RemoteEndpoint {
             guard let allQueueIDs else { return cache.queues }
             if cache.queues.keys.allSatisfy(allQueueIDs.contains) { return cache.queues }
         }
-        let queues = try await everyQueue(vhost: vhost)
+        let queues = try await reader.noting(ListGaps()).queues(in: vhost)
         let freshSettings = Dictionary(queues.map { ($0.id, $0) }, uniquingKeysWith: { _, last in last })
         recent.withLock { $0.settings = (freshSettings, vhost, .now) }
         return freshSettings

@@ -33,7 +33,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
     let cachedCapabilities = Mutex<EndpointCapabilities?>(nil)
     /// The versions of the nodes that were running when the nodes were last listed.
     private let nodeVersions = Mutex<Set<String>?>(nil)
-    private let replies = ReplyCache()
+    let replies = ReplyCache()
+    let statisticsPace = Mutex(StatisticsPace())
     /// Whether a proxy decodes `%2F` in paths; nil until a request needs to know.
     private let decodesSlashes = Mutex<Bool?>(nil)
     /// When each kind of statistics last failed. An entry is removed once they work again.
@@ -85,6 +86,12 @@ package final class RemoteEndpoint: Inspecting, Administering {
     ///
     /// - Throws: `noManagement` if the server is not a management API, `unauthorized` if it rejects the login.
     package func capabilities() async throws(EndpointError) -> EndpointCapabilities {
+        var capabilities = try await announcedCapabilities()
+        if let interval = statisticsPace.withLock(\.interval) { capabilities.statisticsInterval = interval }
+        return capabilities
+    }
+
+    private func announcedCapabilities() async throws(EndpointError) -> EndpointCapabilities {
         if let capabilities = cachedCapabilities.withLock({ $0 }) { return capabilities }
         let overview = try await overviewOfVerifiedBroker()
         var capabilities = try await probe(EndpointCapabilities(remote: overview))
@@ -117,13 +124,12 @@ package final class RemoteEndpoint: Inspecting, Administering {
         _ = await (login, replies)
     }
 
-    /// The path of a list, or of its first page.
+    /// The path of a list. That of the default exchanges is for their first page.
     static func path(of list: EarlyList, in vhost: String?) -> String {
         switch list {
         case .vhosts: "/api/vhosts"
         case .defaultExchanges: pathOfDefaultExchanges(page: 1)
-        case .queues:
-            QueuePageRequest(pageSize: EndpointCapabilities.largestPage, vhost: vhost, withStatistics: true).path
+        case .queues: QueuePageRequest(vhost: vhost).unpagedPath
         case .consumers: "/api/consumers" + (vhost.map { "/" + $0.percentEncoded } ?? "")
         }
     }
@@ -217,6 +223,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// after an upgrade.
     /// - Throws: `forbidden` without the tag monitoring.
     package func nodes() async throws(EndpointError) -> [NodeInfo] {
+        async let interval = observeStatisticsInterval()
         var nodes: [NodeInfo] = try await readWithFallback(.nodes) { withStatistics throws(EndpointError) in
             try await get(
                 "/api/nodes" + Self.query(withStatistics: withStatistics), "the list of nodes", tag: "monitoring")
@@ -228,6 +235,9 @@ package final class RemoteEndpoint: Inspecting, Administering {
         // The alarms must not wait for the metrics.
         if let figures = await figures(patience: .zero) {
             for index in nodes.indices { figures.complete(&nodes[index]) }
+        }
+        if let interval = await interval {
+            for index in nodes.indices { nodes[index].statisticsInterval = interval }
         }
         discardCapabilitiesIfVersionsChanged(on: nodes)
         return nodes.sorted { $0.name < $1.name }
@@ -246,7 +256,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     package func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
         let id = QueueID(vhost: vhost, name: name)
         let path = Self.path("queues", id) + Self.query(withStatistics: !areStatisticsFailing)
-        var queue: QueueInfo = try await get(path, Self.title("queue", id), tag: "management")
+        var queue: QueueInfo = try await getObject(path, Self.title("queue", id))
         addNode(to: &queue)
         if areStatisticsOff || areStatisticsFailing { try await addCounts(to: &queue, title: Self.title("queue", id)) }
         if let consumers = queue.consumerDetails { queue.consumerDetails = await addingClientNames(to: consumers) }
@@ -302,19 +312,11 @@ package final class RemoteEndpoint: Inspecting, Administering {
         return try HTTPTransport.decode(try await perform(request), what: resource)
     }
 
-    /// Like ``get(_:_:tag:)``, for a list that is polled: only the objects that have changed are decoded.
-    func getList<Sent: Decodable & Sendable, Item>(
-        _ path: String, _ resource: String, tag: String, lifetime: Duration = ReplyCache.lifetime,
-        convert: (Sent) -> Item
-    ) async throws(EndpointError) -> RemoteList<Item> {
-        let request = HTTPTransport.Request(method: .GET, path: path, resource: resource, tagNeeded: tag)
-        return try replies.list(in: try await perform(request).body, for: request, lifetime: lifetime, convert: convert)
-    }
-
-    func getList<Item>(
-        _ path: String, _ resource: String, tag: String, lifetime: Duration = ReplyCache.lifetime
-    ) async throws(EndpointError) -> RemoteList<Item> {
-        try await getList(path, resource, tag: tag, lifetime: lifetime) { (item: Item) in item }
+    /// Like ``get(_:_:tag:)``, for objects whose arguments a client has chosen.
+    func getObject<Value: Decodable & Sendable>(_ path: String, _ resource: String) async throws(EndpointError) -> Value
+    {
+        let request = HTTPTransport.Request(method: .GET, path: path, resource: resource, tagNeeded: "management")
+        return try HTTPTransport.decodeObject(try await perform(request).body, what: resource)
     }
 
     func send(_ request: HTTPTransport.Request) async throws(EndpointError) {
@@ -331,10 +333,14 @@ package final class RemoteEndpoint: Inspecting, Administering {
         do throws(EndpointError) {
             let reply = try await transport.perform(request)
             ReplyTimes.current.get()?.add(reply.time)
+            if let interval = reply.statisticsInterval { statisticsPace.withLock { $0.record(announced: interval) } }
             return reply
         } catch {
             // The broker or the login may have changed by the next request, so discard the cached capabilities.
-            if error.isUnanswered || error.isLoginRefused { cachedCapabilities.withLock { $0 = nil } }
+            if error.isUnanswered || error.isLoginRefused {
+                cachedCapabilities.withLock { $0 = nil }
+                statisticsPace.withLock { $0.isCertain = false }
+            }
             throw error
         }
     }

@@ -16,6 +16,8 @@ package struct RemoteLimits: Hashable, Sendable {
     package static let readsInFlight = 12
     /// The maximum number of requests in flight that change the broker.
     static let changesInFlight = 2
+    /// The size in bytes above which a request is split if it can be. By default nginx accepts 1 MiB, and RabbitMQ 10 MB.
+    static let maxRequestSize = 1_000_000
     /// How many bytes of an error's body are read.
     static let maxErrorBodySize = 64 << 10
     /// How many characters of the `reason` in a broker's error reply are shown.

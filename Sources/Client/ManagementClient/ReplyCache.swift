@@ -47,8 +47,15 @@ final class ReplyCache: Sendable {
         let unchangedRanges = zip(ranges, hashes).compactMap { range, hash in
             lastIndexByHash[hash] == nil ? nil : range
         }
-        let changedList: RemoteList<Sent?> = try HTTPTransport.decode(
-            Self.replacingWithNull(unchangedRanges, in: body), what: request.resource)
+        let changedList: RemoteList<Sent?>
+        do throws(EndpointError) {
+            changedList = try HTTPTransport.decode(
+                Self.replacingWithNull(unchangedRanges, in: body), what: request.resource)
+        } catch {
+            // This list is not cached, because its objects do not match their hashes.
+            guard let list: RemoteList<Sent> = Self.readableObjects(at: ranges, in: body) else { throw error }
+            return list.replacingItems(by: list.items.map(convert))
+        }
         let items = zip(changedList.items, hashes).compactMap { sentItem, hash in
             sentItem.map(convert) ?? lastIndexByHash[hash].map { lastItems[$0] }
         }
@@ -60,6 +67,19 @@ final class ReplyCache: Sendable {
         }
         let list = changedList.replacingItems(by: items)
         keep(Entry(bodyHash: bodyHash, itemHashes: hashes, list: list), for: request.path, lifetime: lifetime)
+        return list
+    }
+
+    /// Decodes each object alone, so that a bad one costs only itself. Nil if the reply is no list, or if none of its
+    /// objects can be read.
+    private static func readableObjects<Item>(at ranges: [Range<Int>], in body: ByteBuffer) -> RemoteList<Item>? {
+        let frame: RemoteList<Item?>? = try? HTTPTransport.decode(replacingWithNull(ranges, in: body), what: "a list")
+        let items = ranges.compactMap { range -> Item? in
+            let object = body.getSlice(at: body.readerIndex + range.lowerBound, length: range.count)
+            return object.flatMap { try? HTTPTransport.decodeObject($0, what: "an object") }
+        }
+        guard var list = frame?.replacingItems(by: items), !items.isEmpty else { return nil }
+        list.page.unreadableCount = ranges.count - items.count
         return list
     }
 

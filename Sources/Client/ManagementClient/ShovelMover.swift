@@ -101,7 +101,7 @@ extension RemoteEndpoint {
             guard broker.has(.shovelsNeedPasswords), broker.user?.has(.administrator) == false else { throw error }
             throw .notBegun(
                 "the move",
-                reason: "since RabbitMQ 4.4.1, only an administrator may start this shovel. "
+                reason: "on \(broker.productTitle), only an administrator may start this shovel. "
                     + "Move the messages over AMQP, or log in as an administrator (\(error.reason))")
         }
     }
@@ -135,7 +135,7 @@ extension RemoteEndpoint {
     /// The number of ready messages in a queue. For a classic queue, that number is exact only in a reply without
     /// statistics. RabbitMQ 3.10 gives such replies only for lists, so the queue is looked up in the list of queues.
     private func readyCount(of id: QueueID) async throws(EndpointError) -> Int {
-        let queue = try await listedQueue(id, withStatistics: false)
+        let queue = try await reader.queue(id, with: .counts)
         // Clamp negative numbers from a faulty broker, so that subtracting two counts cannot overflow.
         return max(0, queue.messagesReady ?? 0)
     }

@@ -120,7 +120,7 @@ struct BrokerProof {
             return .unknown("the management API lists only the connections of \(user.name)")
         }
         return await poll(for: Self.connectionPatience) { () async throws(EndpointError) in
-            try await endpoint.everyConnection(vhost: uri.virtualHost)
+            try await endpoint.reader.connections(in: uri.virtualHost)
                 .contains { $0.clientProperties["connection_name"]?.stringValue == name }
         }
     }

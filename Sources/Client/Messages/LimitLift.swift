@@ -43,7 +43,7 @@ final class LimitLift: Sendable {
             return "no policy can be set"
         }
         do throws(EndpointError) {
-            let policies = try await endpoint.allPolicies(vhost: queue.vhost)
+            let policies = try await endpoint.reader.policies(in: queue.vhost)
             let index = PolicyIndex(policies, on: try await endpoint.capabilities())
             let policy = ReadingPolicy.make(for: queue, outranking: index)
             // The queue would lose the settings of a policy that is not known to be the one in force.
@@ -95,21 +95,13 @@ final class LimitLift: Sendable {
             return true
         }
         // An earlier report may be from before the first delivery.
-        if !broker.has(.liveStatistics) { try? await Task.sleep(for: broker.statisticsInterval + Self.reportMargin) }
+        if !broker.has(.liveStatistics) { try? await Task.sleep(for: broker.refreshInterval + Self.reportMargin) }
         let deadline = ContinuousClock.now + Self.reportMargin
         while true {
-            guard let queue = try await endpoint.existingQueueWithCounts(id) else { return true }
+            guard let queue = try await endpoint.reader.existingQueue(id, with: .counts) else { return true }
             if queue.messagesUnacknowledged == 0 { return true }
             guard .now < deadline else { return false }
             try? await Task.sleep(for: Self.pollInterval)
-        }
-    }
-}
-
-extension Inspecting {
-    fileprivate func existingQueueWithCounts(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
-        do throws(EndpointError) { return try await listedQueue(id, withStatistics: false) } catch .notFound {
-            return nil
         }
     }
 }

@@ -23,13 +23,7 @@ final class MoveRun: @unchecked Sendable {
     private static let paceStep: TimeAmount = .milliseconds(10)
     private static let reportInterval: TimeAmount = .milliseconds(200)
 
-    /// While a permission check is running, up to this many bytes of messages are read ahead, so that the next check
-    /// can cover many routing keys at once.
-    private static let maxReadAheadBytes = 4 << 20
     private static let maxNamedMessages = 3
-    /// The cache of checked permissions is emptied when it grows beyond this size.
-    private static let maxCheckedPermissions = 100_000
-
     /// What a move must take into account on the broker that it publishes to.
     struct Publishing {
         /// The user of the connection; nil after a login by certificate, which may stand for any user.
@@ -85,18 +79,12 @@ final class MoveRun: @unchecked Sendable {
     private var lastSeen: (activityAt: NIODeadline, bytes: Int)?
     /// When a message last arrived, or was confirmed or refused.
     private var lastActivityAt = NIODeadline.now()
-    /// The longest time for which the brokers owed an answer or a delivery.
-    private var longestSilence = TimeAmount.zero
-    private var confirmAwaitedSince: NIODeadline?
+    private var silence = SilenceMeter()
     /// Why the first postponed delivery does not fit into the target; nil if no delivery is waiting for room.
     private var shortage: TargetRoom.Shortage?
     private var isMeasuring = false
-    /// The permissions that the broker was asked about. The router knows which of them are missing.
-    private var checkedPermissions: Set<WritePermission> = []
-    /// Whether the first postponed delivery is waiting for a permission check.
-    private var isCheckingPermissions = false
-    /// The bytes that have arrived since the last permission check began.
-    private var bytesReadSinceCheckBegan = 0
+    /// The router knows which of the checked permissions are missing.
+    private var permissionChecks = PermissionChecks()
     private var caveats = MoveCaveats()
     /// A message may be republished through its original exchange if that routes only to the target queues. These are
     /// the exchanges that were used in this way. They are checked for new bindings after the move.
@@ -226,7 +214,7 @@ final class MoveRun: @unchecked Sendable {
             let alternatives = router.plan.alternativePermissions
             if !alternatives.isEmpty { checkPermissions(startingWith: Set(alternatives)) }
         }
-        await wait { [self] in !isCheckingPermissions || hasEnded }
+        await wait { [self] in !permissionChecks.isRunning || hasEnded }
         return await onLoop { [self] in !hasEnded }
     }
 
@@ -234,16 +222,11 @@ final class MoveRun: @unchecked Sendable {
     /// deliveries need. No delivery is passed on until the answer has arrived.
     private func checkPermissions(startingWith firstPermissions: Set<WritePermission>) {
         guard let probe = publishing?.probe else { return }
-        let isCacheFull = checkedPermissions.count > Self.maxCheckedPermissions
-        if isCacheFull { checkedPermissions.removeAll() }
-        var permissions = firstPermissions
-        for case .goes(let placement) in postponed.map({ router.decide($0.message) }) {
-            if let permission = placement.permission, !checkedPermissions.contains(permission) {
-                permissions.insert(permission)
-            }
+        let upcoming = postponed.compactMap { delivery -> WritePermission? in
+            guard case .goes(let placement) = router.decide(delivery.message) else { return nil }
+            return placement.permission
         }
-        isCheckingPermissions = true
-        bytesReadSinceCheckBegan = 0
+        let permissions = permissionChecks.begin(with: firstPermissions, upcoming: upcoming)
         Task { [self, permissions] in
             do throws(ClientError) {
                 let missing = try await probe.missing(among: permissions)
@@ -257,9 +240,8 @@ final class MoveRun: @unchecked Sendable {
     /// Records which of the `wanted` permissions are missing, and continues the move. The move ends if it cannot work
     /// without one of them.
     private func finishPermissionCheck(missing: Set<WritePermission>, among wanted: Set<WritePermission>) {
-        checkedPermissions.formUnion(wanted)
+        permissionChecks.finish(wanted)
         router.avoid(missing)
-        isCheckingPermissions = false
         lastActivityAt = .now()
         if !hasBegun, let first = router.plan.alternativePermissions.first, missing.isSuperset(of: wanted) {
             end(because: first.refusal)
@@ -270,8 +252,8 @@ final class MoveRun: @unchecked Sendable {
     /// Whether to keep reading from the source. Postponed deliveries pause the reading, except for a limited read-ahead
     /// during a permission check.
     private var shouldKeepReading: Bool {
-        guard isCheckingPermissions else { return postponed.isEmpty }
-        return postponed.count < MoveOrder.window && bytesReadSinceCheckBegan < Self.maxReadAheadBytes
+        guard permissionChecks.isRunning else { return postponed.isEmpty }
+        return postponed.count < MoveOrder.window && permissionChecks.mayReadAhead
     }
 
     // MARK: The target's policies
@@ -363,7 +345,7 @@ final class MoveRun: @unchecked Sendable {
     /// Called by the source for each message. Passes the message on or holds it, or postpones it if it must wait.
     func receive(_ delivery: ClientChannel.Delivery) {
         loop.preconditionInEventLoop()
-        bytesReadSinceCheckBegan += delivery.body.count
+        permissionChecks.recordDelivery(bytes: delivery.body.count)
         let message = read(delivery.message)
         // A move that keeps the originals holds every delivery until it ends.
         if order.keeps { heldSince = heldSince ?? .now }
@@ -406,7 +388,7 @@ final class MoveRun: @unchecked Sendable {
     private func applyAnswer(_ number: UInt64, multiple: Bool, isAck: Bool) {
         guard !isFinished else { return }
         lastActivityAt = .now()
-        confirmAwaitedSince = nil
+        silence.recordConfirm()
         acknowledge(ledger.recordConfirm(number, multiple: multiple, isAck: isAck))
         if ledger.unanswered == 0 { trial.recordAnswers() }
         if ledger.isRefused { end(because: "the target rejects messages; it may be full") }
@@ -453,7 +435,7 @@ final class MoveRun: @unchecked Sendable {
     @Sendable func advance() {
         loop.preconditionInEventLoop()
         guard !isFinished else { return }
-        while !mustPause, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
+        while !mustPause, shortage == nil, !permissionChecks.isRunning, let (next, message) = postponed.first {
             var isHandled = false
             next.withDelivery { isHandled = passOnOrHold($0, message) }
             guard isHandled else { break }
@@ -568,8 +550,8 @@ final class MoveRun: @unchecked Sendable {
             hold(delivery, message, because: .unroutable)
             end(because: "a message has properties that cannot be read")
         }
-        // `passOn` signals that the message has to wait by setting `isCheckingPermissions` or `shortage`.
-        if isTaking, isCheckingPermissions { return false }
+        // `passOn` signals that the message has to wait by setting `permissionChecks.isRunning` or `shortage`.
+        if isTaking, permissionChecks.isRunning { return false }
         if isTaking, let shortage { return retryOrPostpone(delivery, message, shortage: shortage) }
         lastActivityAt = .now()
         return true
@@ -640,14 +622,14 @@ final class MoveRun: @unchecked Sendable {
     }
 
     /// Passes a message to the target, or returns why it stays in its queue. If the message must wait, this returns nil
-    /// and sets `shortage` or `isCheckingPermissions`.
+    /// and sets `shortage` or `permissionChecks.isRunning`.
     private func passOn(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) throws(WireError) -> StayReason? {
         let placement: Placement
         switch router.decide(message) {
         case .stays(let reason): return reason
         case .goes(let decided): placement = decided
         }
-        if let permission = placement.permission, !checkedPermissions.contains(permission) {
+        if let permission = placement.permission, !permissionChecks.hasChecked(permission) {
             checkPermissions(startingWith: [permission])
             return nil
         }
@@ -769,7 +751,7 @@ final class MoveRun: @unchecked Sendable {
             tally.copiedOffsets = Set(ledger.copied.compactMap { order.listed[Int($0) - 1].offset })
         }
         source.finish(&tally)
-        if order.replacesOriginals, router.plan.source?.mayIgnoreAcks(afterSilence: Duration(longestSilence)) == true {
+        if order.replacesOriginals, router.plan.source?.mayIgnoreAcks(afterSilence: Duration(silence.longest)) == true {
             tally.unsure = max(tally.unsure, tally.moved)
         }
         // The same restore would stop in the same way.
@@ -834,16 +816,17 @@ final class MoveRun: @unchecked Sendable {
     /// full target again, ends the move if the target has gone silent, and reports the progress.
     private func tick() {
         guard !isFinished else { return }
-        if !isCheckingPermissions { source.tick(self) }
+        if !permissionChecks.isRunning { source.tick(self) }
         measureTarget()
         watchTarget()
         noteProgress()
-        measureSilence()
+        let awaitsSource = !isTaking || acceptsMoreMessages
+        silence.measure(awaitsConfirm: ledger.unanswered > 0, sourceAwaitedSince: awaitsSource ? lastActivityAt : nil)
         if let heldSince, let queue, .now - heldSince > queue.holdTime {
             end(because: "it has stopped before the broker's consumer timeout would requeue the messages that stay")
         }
 
-        let awaitsTarget = ledger.unanswered > 0 || isCheckingPermissions
+        let awaitsTarget = ledger.unanswered > 0 || permissionChecks.isRunning
 
         if wantsMore, awaitsTarget, shouldGiveUpOnConfirms {
             end(because: "nothing was confirmed for \(Self.confirmPatience.nanoseconds / 1_000_000_000) s")
@@ -859,14 +842,6 @@ final class MoveRun: @unchecked Sendable {
         guard tally != reported else { return }
         reported = tally
         report(tally)
-    }
-
-    /// Deliveries that are still on their way can hide a silence, so the wait for a confirm counts on its own.
-    private func measureSilence() {
-        if ledger.unanswered > 0 { confirmAwaitedSince = confirmAwaitedSince ?? .now() }
-        let awaitsSource = !isTaking || acceptsMoreMessages
-        guard let start = confirmAwaitedSince ?? (awaitsSource ? lastActivityAt : nil) else { return }
-        longestSilence = max(longestSilence, .now() - start)
     }
 
     private func noteProgress() {

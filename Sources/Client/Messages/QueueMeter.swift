@@ -71,7 +71,7 @@ struct QueueMeter: Sendable {
         let id = request.queue.id
         var length = try await count(id.name)
         if request.wantsTotal {
-            let reportedTotal = try await endpoint.listedQueue(id, withStatistics: false).messages
+            let reportedTotal = try await endpoint.reader.queue(id, with: .counts).messages
             // The reported total may be out of date, but the true total is never less than the ready messages.
             if let reportedTotal { length.total = max(reportedTotal, length.ready) }
         }
@@ -82,7 +82,7 @@ struct QueueMeter: Sendable {
     /// included, unless the request wants the total.
     private func reportedSize(for request: TargetRoom.Request) async throws(EndpointError) -> (bytes: Int?, count: Int?)
     {
-        let statistics = try await endpoint.listedQueue(request.queue.id, withStatistics: true)
+        let statistics = try await endpoint.reader.queue(request.queue.id, with: .statistics)
         if request.wantsTotal { return (statistics.messageBytes, statistics.messages) }
         return (statistics.messageBytesReady, statistics.messagesReady)
     }
@@ -104,7 +104,7 @@ struct QueueMeter: Sendable {
     /// Waits until RabbitMQ has collected its statistics again. Returns at once for any other broker.
     private func waitForStatistics() async throws(EndpointError) {
         let broker = try await endpoint.capabilities()
-        if broker.has(.delayedStatistics) { try await sleep(broker.statisticsInterval + Self.interval) }
+        if broker.has(.delayedStatistics) { try await sleep(broker.refreshInterval + Self.interval) }
     }
 
     private func sleep(_ time: Duration) async throws(EndpointError) {

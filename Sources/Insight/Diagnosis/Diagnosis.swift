@@ -84,6 +84,9 @@ package struct Diagnosis: Sendable {
         log.isReviewingRecalled || (isRestored && observations.identity.isInDoubt)
     }
 
+    /// Whether two clusters answer at the address in use, so that no list can be trusted.
+    package var hasRivalsAtOneAddress: Bool { observations.identity.rivalry.sharesAddress }
+
     /// Starts from what an earlier run with the same login knew. Call this before the first reading.
     package mutating func restore(_ knowledge: Knowledge) {
         guard let earlier = knowledge.shifted(toRunFrom: wallClock) else { return }

@@ -51,7 +51,7 @@ package struct Knowledge: Sendable, Codable {
         problems.filter { problem in
             let hasOtherLimit = problem.kind == .waitLimitExceeded && limits != waitLimits
             // These are about what the earlier run itself went through.
-            let isOfEarlierRun = [.brokerUnreachable, .nodeReplaced, .followersLost].contains(problem.kind)
+            let isOfEarlierRun = [.brokerUnreachable, .twoBrokers, .nodeReplaced, .followersLost].contains(problem.kind)
             let isRecentAlarm = problem.severity > .info && problem.seenAt > -Self.recentTime
             return isRecentAlarm && !hasOtherLimit && !isOfEarlierRun
         }

@@ -68,11 +68,11 @@ package struct Detail: Hashable, Sendable {
         var detail = Detail(target: target)
         switch target {
         case .queue(let id):
-            detail.incoming = try await endpoint.bindings(.toQueue(id))
-            detail.policies = try await endpoint.allPolicies(vhost: id.vhost)
+            detail.incoming = try await endpoint.reader.bindings(.toQueue(id))
+            detail.policies = try await endpoint.reader.policies(in: id.vhost)
         case .quorumQueue(let id):
-            detail.incoming = try await endpoint.bindings(.toQueue(id))
-            detail.policies = try await endpoint.allPolicies(vhost: id.vhost)
+            detail.incoming = try await endpoint.reader.bindings(.toQueue(id))
+            detail.policies = try await endpoint.reader.policies(in: id.vhost)
             guard let endpoint = endpoint as? any ReplicaInspecting else { break }
             do throws(EndpointError) {
                 detail.replicas = try await endpoint.replicas(vhost: id.vhost, queue: id.name)
@@ -86,12 +86,12 @@ package struct Detail: Hashable, Sendable {
         case .sessions(let name):
             detail.sessions = try await endpoint.sessions(of: name)
         case .exchange(let id):
-            detail.outgoing = try await endpoint.bindings(.fromExchange(id))
-            detail.incoming = try await endpoint.bindings(.toExchange(id))
+            detail.outgoing = try await endpoint.reader.bindings(.fromExchange(id))
+            detail.incoming = try await endpoint.reader.bindings(.toExchange(id))
         case .permission(let permission):
             detail.rights = try await ObjectRights.read(endpoint, permission)
         case .topology(let vhost):
-            detail.outgoing = try await endpoint.bindings(.all(vhost: vhost))
+            detail.outgoing = try await endpoint.reader.bindings(.all(vhost: vhost))
         case .node(let name):
             detail.memory = try await (endpoint as? any Surveying)?.memoryBreakdown(ofNode: name)
         case .channel(let name):

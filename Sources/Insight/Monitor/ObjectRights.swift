@@ -83,8 +83,8 @@ package struct ObjectRights: Hashable, Sendable {
         _ endpoint: any Inspecting, _ permission: PermissionInfo
     ) async throws(EndpointError) -> [ObjectRights] {
         all(
-            of: permission, queues: try await endpoint.everyQueue(vhost: permission.vhost),
-            exchanges: try await endpoint.everyExchange(vhost: permission.vhost), on: try await endpoint.capabilities())
+            of: permission, queues: try await endpoint.reader.queues(in: permission.vhost),
+            exchanges: try await endpoint.reader.exchanges(in: permission.vhost), on: try await endpoint.capabilities())
     }
 
     /// Returns a function that tests names against a permission's regular expression. All its calls share one matching

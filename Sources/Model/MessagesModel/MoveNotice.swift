@@ -10,9 +10,10 @@ package struct MoveNotice: Hashable, Sendable {
     package private(set) var harms: [Harm] = []
     /// What may be delayed or changed, or be kept only in a safety copy. An order on safe queues has none. The first
     /// sentence of each can stand alone.
-    package private(set) var warnings: [String] = []
+    package private(set) var cautions: [Caution] = []
+    package var warnings: [String] { cautions.sentences }
     /// Those of the warnings that are about the target.
-    package private(set) var targetWarnings: [String] = []
+    package private(set) var targetCautions: [Caution] = []
     /// The side effects that occur even if nothing goes wrong.
     package private(set) var details: [String] = []
     /// Whether the broker could drop messages because of this order, so that they should first be saved to a safety
@@ -28,7 +29,7 @@ package struct MoveNotice: Hashable, Sendable {
     /// Composes all sentences from a plan, without any request to the broker.
     package init(_ plan: MovePlan) {
         let order = plan.order
-        warnings = plan.restoreWarnings
+        cautions = plan.restoreCautions
         harms = plan.restoreHarms
         if plan.restoresWithoutDeadLetterRoute { harms.append(Self.lostDeadLetterRoutes(of: "Some messages", order)) }
         if plan.restoresWithoutRetryRoute { harms.append(Self.lostRetryRoutes(of: "Some messages", order)) }
@@ -40,7 +41,7 @@ package struct MoveNotice: Hashable, Sendable {
             details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters are reset.")
         }
         // The source and the target may have the same hazard, such as a release that is not tested.
-        warnings = warnings.uniqued()
+        cautions = cautions.uniqued(on: \.sentence)
         if needsSafetyCopy { describeSafetyCopy(order) }
     }
 
@@ -54,20 +55,20 @@ package struct MoveNotice: Hashable, Sendable {
             } else if marked.contains(found) {
                 harms.append(found.harm(to: order.from.name, else: .omission))
             } else if plan.protocols.suspected.contains(found) {
-                warnings.append(found.warning)
+                cautions.add(.otherProtocol(found), found.warning)
             }
         }
     }
 
-    /// Adds the sentences about the target, and copies the new warnings to ``targetWarnings``. Messages that were
+    /// Adds the sentences about the target, and copies the new warnings to ``targetCautions``. Messages that were
     /// already read are routed one by one. For unread messages, only the target's settings can be described.
     private mutating func describeTarget(_ plan: MovePlan) {
         let order = plan.order
-        let earlierWarningCount = warnings.count
+        let earlierCount = cautions.count
         if !order.listed.isEmpty { describeListed(plan) }
         if order.listed.isEmpty || order.remainder > 0 { describeUnread(plan) }
         warnOfOtherPublishers()
-        targetWarnings = Array(warnings.dropFirst(earlierWarningCount)).uniqued()
+        targetCautions = Array(cautions.dropFirst(earlierCount)).uniqued(on: \.sentence)
     }
 
     /// Says where messages that could be dropped are saved first. Without a copy, their loss must be accepted.
@@ -101,7 +102,9 @@ package struct MoveNotice: Hashable, Sendable {
                 } else {
                     "dropped"
                 }
-            warnings.append(hazard.sentence(whenHeldBy: source.queue.name, fate: fate))
+            cautions.add(
+                .hazardWhileHeld(hazard, isLoss: losses.contains(hazard)),
+                hazard.sentence(whenHeldBy: source.queue.name, fate: fate))
         }
         if order.holdsMessages { describePuttingBack(into: source) }
         let heldBack = source.queue.heldBack
@@ -137,13 +140,14 @@ package struct MoveNotice: Hashable, Sendable {
 
     private mutating func describePuttingBack(into source: QueueBehaviour) {
         if let delay = source.retryDelay {
-            warnings.append(
+            cautions.add(
+                .delayedReturn,
                 "No consumer gets a message for up to \(delay.asDuration) after it is put back. This queue delays retries."
             )
         }
         if source.holdTime < QueueBehaviour.maxHoldTime {
             let time = Int(source.holdTime / .milliseconds(1)).asDuration
-            warnings.append("The messages go back after \(time), before the queue's consumer timeout.")
+            cautions.add(.consumerTimeout, "The messages go back after \(time), before the queue's consumer timeout.")
         }
         details.append("Messages that are put back keep their order, and are marked as redelivered.")
     }
@@ -166,7 +170,9 @@ package struct MoveNotice: Hashable, Sendable {
             let otherQueues =
                 queues.count > 1 && !isOfBroker
                 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
-            warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
+            cautions.add(
+                .hazardAtTarget(hazard, queues: queues),
+                hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
             // After a copy or a restore the original still exists, so only a move needs a safety copy.
             let isCopy = order.keeps
             if !isCopy, !order.isRestore { needsSafetyCopy = true }
@@ -181,7 +187,8 @@ package struct MoveNotice: Hashable, Sendable {
     private mutating func warnOfOtherPublishers() {
         guard !droppingTargets.isEmpty else { return }
         let abridgedNames = Figures.some(droppingTargets.sorted().map(\.wrappedValue))
-        warnings.append(
+        cautions.add(
+            .otherPublishers(droppingTargets),
             "Other publishers can make \(abridgedNames) drop messages. Its length limit drops the oldest, and Warren stays within it."
         )
     }
@@ -227,14 +234,14 @@ package struct MoveNotice: Hashable, Sendable {
         }
         warn(of: losses, plan.order)
         if plan.order.target == .origin { destinations = Self.destinations(counts.byQueue) }
-        if let clause = router.missingFields.clause { warnings.append(clause.capitalizedFirst + ".") }
+        if let clause = router.missingFields.clause { cautions.add(.missingFields, clause.capitalizedFirst + ".") }
         if let count = counts.byStayReason[.deadLetterRoute] {
             harms.append(Self.lostDeadLetterRoutes(of: count.counting("message"), plan.order))
         }
         if let count = counts.byStayReason[.retryRoute] {
             harms.append(Self.lostRetryRoutes(of: count.counting("message"), plan.order))
         }
-        warnings += counts.warnings
+        cautions += counts.cautions
         details += counts.details
     }
 
@@ -261,23 +268,25 @@ package struct MoveNotice: Hashable, Sendable {
             }
         }
 
-        var warnings: [String] {
+        var cautions: [Caution] {
             // The other reasons are harms, which the user can accept.
             let finalReasons: [StayReason] = [.unselected, .unroutable, .noOrigin, .notPermitted]
-            var warnings = finalReasons.compactMap { reason in
-                byStayReason[reason].map { reason.clause(count: $0) + "." }
+            var cautions = finalReasons.compactMap { reason in
+                byStayReason[reason].map { Caution(.messagesStay(reason), reason.clause(count: $0) + ".") }
             }
             if droppedCount > 0 {
-                warnings.append(
+                cautions.add(
+                    .deadLettersDropped,
                     "A rejection would drop \(droppedCount.counting("message")). The name of the queue becomes the routing key, for "
                         + "which its dead-letter exchange has no route.")
             }
             if redirectedCount > 0 {
-                warnings.append(
+                cautions.add(
+                    .deadLettersRedirected,
                     "\(redirectedCount.counting("message")) cannot keep the same routing keys, and will go to different queues than "
                         + "before if dead-lettered.")
             }
-            return warnings
+            return cautions
         }
 
         var details: [String] {
@@ -345,16 +354,19 @@ package struct MoveNotice: Hashable, Sendable {
         recordDroppingTargets(of: [queue], plan)
         warn(of: queue.losses().map { (queue.queue.name, $0) }, plan.order)
         if plan.overfillsTarget, let room = plan.roomAtTarget {
-            warnings.append("\(queue.queue.name) has room for at most \(room.grouped) more, so the rest will stay.")
+            cautions.add(
+                .noRoom, "\(queue.queue.name) has room for at most \(room.grouped) more, so the rest will stay.")
         }
         let hasOwnExchange = !plan.ownExchanges.isEmpty
         if !hasOwnExchange, plan.target?.hashesAllKeysOfDeadLetters(of: queue) == true {
-            warnings.append(
+            cautions.add(
+                .deadLettersRedirected,
                 "\(queue.queue.name) dead-letters to an exchange that hashes CC and BCC too. A message that cannot keep its "
                     + "exchange will go to different queues than before if it is dead-lettered, although it keeps its key."
             )
         } else if plan.target?.nameMayRedirectDeadLetters(of: queue) == true, !hasOwnExchange {
-            warnings.append(
+            cautions.add(
+                .deadLettersRedirected,
                 "\(queue.queue.name) dead-letters by routing key. A message that cannot keep its key will go to "
                     + "different queues than before if it is dead-lettered.")
         }

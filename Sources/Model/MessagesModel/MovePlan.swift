@@ -23,7 +23,7 @@ package struct MovePlan: Sendable {
     /// Whether the source queue is certain to keep a message that is requeued after its first delivery.
     private var survivesFirstReturn = true
     /// The warnings about the file of a restore.
-    private(set) var restoreWarnings: [String] = []
+    private(set) var restoreCautions: [Caution] = []
     private(set) var restoreHarms: [Harm] = []
     /// Whether a restore would give some message a new routing key that its queue's dead-letter exchange cannot route.
     /// Only the first messages of the file are checked.
@@ -66,9 +66,9 @@ package struct MovePlan: Sendable {
         let maxLength = targetQueue.flatMap(capacity(of:))?.maxLength
         let limitedTarget = maxLength == nil ? nil : targetQueue?.queue.id
         let sourceID = order.from
-        async let sourceQueue = try? endpoint.listedQueue(sourceID, withStatistics: false)
+        async let sourceQueue = try? endpoint.reader.queue(sourceID, with: .counts)
         if let maxLength, let limitedTarget,
-            let queue = try? await (other?.endpoint ?? endpoint).listedQueue(limitedTarget, withStatistics: false),
+            let queue = try? await (other?.endpoint ?? endpoint).reader.queue(limitedTarget, with: .counts),
             queue.consumers ?? 0 == 0
         {
             roomAtTarget = queue.messagesReady.map { max(0, maxLength - $0) }
@@ -88,7 +88,7 @@ package struct MovePlan: Sendable {
     {
         var plans: [MovePlan] = []
         for (vhost, orders) in Dictionary(grouping: orders, by: \.from.vhost.exact).sorted(by: { $0.key < $1.key }) {
-            let topology = try await VhostTopology.read(vhost.wrappedValue, at: endpoint)
+            let topology = try await endpoint.reader.topology(of: vhost.wrappedValue)
             let names = orders.map(\.from.name)
             var protocols = try await OtherProtocol.use(
                 feeding: names, in: topology.vhost, areQueues: true, at: endpoint, known: topology)
@@ -121,11 +121,11 @@ package struct MovePlan: Sendable {
         hasTargetElsewhere = other != nil
         if let problem = order.rateProblem { throw .notBegun("", reason: problem) }
         if order.publishes {
-            target = try await .read(other?.vhost ?? order.from.vhost, at: other?.endpoint ?? endpoint)
+            target = try await (other?.endpoint ?? endpoint).reader.topology(of: other?.vhost ?? order.from.vhost)
             try checkTarget()
         }
         if case .file(let file) = order.source {
-            restoreWarnings = RestoreNotes.warnings(about: file, order, on: endpoint.address)
+            restoreCautions = RestoreNotes.cautions(about: file, order, on: endpoint.address)
             restoreHarms = RestoreNotes.harms(of: file, order, on: endpoint.address)
             checkRoutes(ofFirstMessagesIn: file)
             return
@@ -290,7 +290,7 @@ package struct MovePlan: Sendable {
         -> Set<ExactName>
     {
         guard let plannedTopology = target, !exchanges.isEmpty else { return [] }
-        let currentTopology = try await VhostTopology.read(plannedTopology.vhost, at: endpoint)
+        let currentTopology = try await endpoint.reader.topology(of: plannedTopology.vhost)
         func queues(in topology: VhostTopology) -> Set<ExactName> {
             Set(exchanges.flatMap { topology.route(from: $0.wrappedValue, keys: nil).queues })
         }
@@ -319,12 +319,10 @@ package struct MovePlan: Sendable {
 
         // A queue that is declared again may have other arguments.
         let (policies, declared) = try await concurrently { () throws(EndpointError) in
-            try await target.currentPolicies(at: endpoint)
+            try await endpoint.reader.policies(in: target.vhost)
         } and: { [id = targetQueue?.queue.id] () throws(EndpointError) -> QueueInfo? in
             guard let id else { return nil }
-            do throws(EndpointError) {
-                return try await endpoint.listedQueue(id, withStatistics: false)
-            } catch .notFound { return nil }
+            return try await endpoint.reader.existingQueue(id, with: .counts)
         }
         for name in names where !name.wrappedValue.hasPrefix(TailOrder.queuePrefix) {
             guard let planned = target.behaviour(of: name) else { continue }

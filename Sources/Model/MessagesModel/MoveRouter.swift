@@ -357,7 +357,8 @@ package struct MoveRouter: Sendable {
     /// if its dead letter would be dropped afterwards and the user has not accepted that.
     private func place(_ address: Address, in queue: QueueBehaviour, _ topology: VhostTopology) -> Decision {
         let name = queue.queue.name.exact
-        let ways = ways(for: address, to: name, topology)
+        let ways = ways(for: address, to: name, topology).filter { $0.blindCopies.count <= topology.maxBlindCopies }
+        guard !ways.isEmpty else { return .stays(.unroutable) }
         let permittedWays = ways.filter(isPermitted)
         // Prefer the way that changes the route of the message's dead letter least. In a tie, the earlier way wins.
         guard var way = permittedWays.min(by: { $0.deadLetters < $1.deadLetters }) else {

@@ -40,7 +40,7 @@ extension OtherProtocol {
             try await (endpoint as? any LoginCounting)?.hasHadAMQP10Logins() ?? false
         }
         guard hasHadLogins, !found.evident.contains(.amqp10) else { return found }
-        let topology = if let known { known } else { try await VhostTopology.read(id.vhost, at: endpoint) }
+        let topology = if let known { known } else { try await endpoint.reader.topology(of: id.vhost) }
         if try await hasMessagesOfUnknownClients(id, in: topology, at: endpoint) { found.add(.amqp10, isEvident: true) }
         return found
     }
@@ -55,15 +55,17 @@ extension OtherProtocol {
         let origins = topology.upstream(of: [id.name], areQueues: true).queues.subtracting([id.name.exact]).sorted()
         let ids = [id] + origins.prefix(maxAskedQueues).map { QueueID(vhost: id.vhost, name: $0.wrappedValue) }
         // The statistics count a publish before they count its message, and both within two intervals.
-        let deadline = ContinuousClock.now + broker.statisticsInterval * 2
+        let deadline = ContinuousClock.now + broker.refreshInterval * 2
         while true {
             let answers = await SharedReads.use(nil) {
-                await ids.mapAtOnce { id throws(EndpointError) in try await endpoint.existingQueue(id) }
+                await ids.mapAtOnce { id throws(EndpointError) in
+                    try await endpoint.reader.existingQueue(id, with: .statistics)
+                }
             }
             let queues = try answers.map { answer throws(EndpointError) in try answer.get() }
             if queues.contains(where: { $0?.hasKnownAMQP091Client == true }) { return false }
             if queues[0]?.messages ?? 0 > 0 { return try await endpoint.overview().countsMessages }
-            let isEmpty = try await endpoint.listedQueue(id, withStatistics: false).messages == 0
+            let isEmpty = try await endpoint.reader.queue(id, with: .counts).messages == 0
             let isCountCurrent = queues[0]?.type == .classic
             if isEmpty && isCountCurrent { return false }
             guard .now < deadline else { return false }
@@ -93,7 +95,7 @@ extension OtherProtocol {
         // The queue of an MQTT subscriber can hold messages even if no MQTT client is connected now.
         if areQueues, sources.contains(where: isMQTTQueue) { found.add(.mqtt, isEvident: true) }
         guard !connections.isEmpty else { return found }
-        let topology = if let known { known } else { try await VhostTopology.read(vhost, at: endpoint) }
+        let topology = if let known { known } else { try await endpoint.reader.topology(of: vhost) }
         let upstream = topology.upstream(of: sources, areQueues: areQueues)
         // The management API does not report which exchange MQTT clients use, so it may be any topic exchange.
         let hasTopic = upstream.exchanges.contains { topology.exchange($0.wrappedValue)?.type == "topic" }
@@ -114,7 +116,7 @@ extension OtherProtocol {
         async throws(EndpointError) -> [ConnectionInfo]
     {
         do throws(EndpointError) {
-            return try await endpoint.everyConnection(vhost: vhost).filter {
+            return try await endpoint.reader.connections(in: vhost).filter {
                 $0.hasSessions || $0.isMQTT || $0.protocol == "stream"
             }
         } catch let error where error.isRefusal {

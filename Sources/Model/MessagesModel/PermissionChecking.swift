@@ -53,15 +53,15 @@ extension PermissionChecking {
         guard plan.expectedOrigins.count == 1, let origin = plan.expectedOrigins.first,
             let limit = origin.capacity?.maxLength
         else { return nil }
-        let consumers = try await endpoint.listedQueue(origin.queue.id, withStatistics: true).consumers ?? 0
+        let consumers = try await endpoint.reader.queue(origin.queue.id, with: .statistics).consumers ?? 0
         guard consumers == 0 else { return nil }
         // Statistics lag by seconds, so the backlog is read again without them.
-        let backlog = try await endpoint.listedQueue(origin.queue.id, withStatistics: false).messages ?? 0
+        let backlog = try await endpoint.reader.queue(origin.queue.id, with: .counts).messages ?? 0
         // How many more messages fit into the origin.
         let room = max(0, limit - max(0, backlog))
         var count = plan.order.count
         if count == MoveOrder.all {
-            count = try await endpoint.listedQueue(plan.order.from, withStatistics: false).messages ?? 0
+            count = try await endpoint.reader.queue(plan.order.from, with: .counts).messages ?? 0
         }
         return count > room
             ? "\(origin.queue.name) is full after \(room.counting("more message")); make room, or give a lower count"

@@ -135,32 +135,34 @@ package struct RestoreNotes: Sendable {
 
     /// The warnings to show before a file is restored: that lines will be skipped, or that their messages exist
     /// elsewhere. There are none for an unreadable file, because its restore reports that error.
-    package static func warnings(about file: RestoreFile, _ order: MoveOrder, on broker: String) -> [String] {
+    package static func cautions(about file: RestoreFile, _ order: MoveOrder, on broker: String) -> [Caution] {
         guard let reader = try? MessageFileReader(path: file.path),
             let notes = try? RestoreNotes(file, reader: reader, order, on: broker)
         else { return [] }
-        var warnings: [String] = []
+        var cautions: [Caution] = []
         let skipsRestoredLines = order.isRestore && file.firstLine == nil
         let skippedCount = skipsRestoredLines ? notes.restoredLines.count : 0
         // A file into which the console took a whole queue has an exact record of its restored lines.
         let hasExactRecord = TakenFile(path: file.path) != nil
         let continuesEarlierRestore = notes.isResumed(by: file) || hasExactRecord
         if skippedCount > 0, !continuesEarlierRestore {
-            warnings.append(
+            cautions.add(
+                .linesSkipped,
                 "Skips \(skippedCount.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
             )
         } else if let earlierRestore = notes.history?.summary, !continuesEarlierRestore,
             harms(of: file, order, on: broker).isEmpty
         {
             let subject = notes.isEdited ? "Another version of this file" : "This file"
-            warnings.append("\(subject) was already restored \(earlierRestore).")
+            cautions.add(.restoredBefore, "\(subject) was already restored \(earlierRestore).")
         }
         if (try? reader.next())?.isSafetyCopy == true {
-            warnings.append(
+            cautions.add(
+                .safetyCopy,
                 "This is a safety copy. The broker may still have some of its messages, so restoring it may create "
                     + "duplicates.")
         }
-        return warnings
+        return cautions
     }
 
     /// Whether a restore continues an earlier one, because it begins at or after the line at which that one stopped.

@@ -25,10 +25,6 @@ package struct TailPlan: Hashable, Sendable {
 
     /// The maximum number of bindings that a tail creates.
     package static let maxBindings = 1_000
-    /// The exchange to tail is found by listing those whose names contain its name. The search gives up after this
-    /// many.
-    private static let maxSearchedExchanges = 100_000
-
     package init(bindings: Set<Binding>, uncopiedBindingCount: Int = 0) {
         self.bindings = bindings
         self.uncopiedBindingCount = uncopiedBindingCount
@@ -47,9 +43,11 @@ package struct TailPlan: Hashable, Sendable {
     /// Reads the exchange and its bindings, and makes the plan.
     /// - Throws: The endpoint's error, or as ``init(_:_:bindings:)``.
     package static func read(_ order: TailOrder, at endpoint: any Inspecting) async throws(EndpointError) -> TailPlan {
-        var exchange = try await findExchange(order.exchange, at: endpoint)
+        guard var exchange = try await endpoint.reader.exchange(order.exchange) else {
+            throw .notFound("exchange '\(order.exchange.name)' in vhost '\(order.exchange.vhost)'")
+        }
         if order.takesUnroutable {
-            let policies = exchange.policy == nil ? [] : try await endpoint.policies(vhost: exchange.vhost)
+            let policies = exchange.policy == nil ? [] : try await endpoint.reader.policies(in: exchange.vhost)
             let broker = try await endpoint.capabilities()
             let index = PolicyIndex(policies, on: broker)
             // `catchAllBinding` refuses an exchange that has an alternate exchange, but looks only at the arguments. So
@@ -59,10 +57,10 @@ package struct TailPlan: Hashable, Sendable {
             // Only on LavinMQ could the new binding also affect the exchanges that route to this one.
             let incoming =
                 broker.has(.bindingsAffectUpstreamExchanges)
-                ? try await endpoint.bindings(.toExchange(exchange.id)) : []
+                ? try await endpoint.reader.bindings(.toExchange(exchange.id)) : []
             try checkSources(policySettings, incoming: incoming)
         }
-        return try TailPlan(order, exchange, bindings: try await endpoint.bindings(.fromExchange(exchange.id)))
+        return try TailPlan(order, exchange, bindings: try await endpoint.reader.bindings(.fromExchange(exchange.id)))
     }
 
     /// Throws if a catch-all binding could divert messages from the alternate exchange of another exchange.
@@ -79,22 +77,6 @@ package struct TailPlan: Hashable, Sendable {
         }
         if let source = incoming.first?.source {
             throw refused("\"unroutable\" could take messages from an alternate exchange of \(source)")
-        }
-    }
-
-    /// Finds an exchange by paging through those whose names contain its name.
-    private static func findExchange(_ id: ObjectID, at endpoint: any Inspecting) async throws(EndpointError)
-        -> ExchangeInfo
-    {
-        var request = ListRequest(nameFilter: id.name, vhost: id.vhost)
-        while true {
-            let page = try await endpoint.exchanges(request)
-            if let exchange = page.items.first(where: { $0.id == id }) { return exchange }
-            let searchedCount = request.page * request.pageSize
-            guard !page.items.isEmpty, searchedCount < min(page.filteredCount, Self.maxSearchedExchanges) else {
-                throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
-            }
-            request.page += 1
         }
     }
 

@@ -57,8 +57,6 @@ package struct QueueBehaviour: Sendable {
 
     /// An exchange and a routing key of 255 bytes each, and 64 bytes for other fields.
     private static let maxEnvelopeBytes = 2 * 255 + 64
-    /// The maximum length of a chain of dead-letter queues that is followed to see whether a message survives.
-    private static let maxHops = 8
     /// The maximum number of a dead letter's target queues that are checked for one that keeps it.
     private static let maxCheckedTargets = 2
 
@@ -66,7 +64,7 @@ package struct QueueBehaviour: Sendable {
     private static let knownSettings: Set<String> = [
         "message-ttl", "expires", "max-length", "max-length-bytes", "overflow", "delivery-limit",
         "dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy",
-        "delayed-retry-type", "delayed-retry-min", "delayed-retry-max",
+        "delayed-retry-type", "delayed-retry-min", "delayed-retry-max", "delayed-retry-multiplier",
         "consumer-timeout", "consumer-disconnected-timeout", "single-active-consumer", "max-priority",
         "queue-type", "queue-mode", "queue-version", "max-in-memory-length", "max-in-memory-bytes",
         "queue-leader-locator", "queue-master-locator", "quorum-initial-group-size", "quorum-target-group-size",
@@ -229,7 +227,7 @@ package struct QueueBehaviour: Sendable {
         guard let topology else { return false }
         let sources = topology.possibleDeadLetterSources(of: queue.name).compactMap(topology.behaviour(of:))
         // The queue in which they failed may have been deleted or changed since.
-        if sources.isEmpty { return FrameworkProfile.Purpose.errorQueue.matches(queue.name) }
+        if sources.isEmpty { return QueueRole(suggestedBy: queue.name) == .deadLetters }
         if Self.isLow(deliveryLimit: limit) { return true }
         return sources.contains { source in
             if source.isQuorum { return (source.deliveryLimit?.limit ?? .max) >= limit }
@@ -301,7 +299,9 @@ package struct QueueBehaviour: Sendable {
     /// Whether the dead letter of a message certainly reaches a queue that has no length limit and cannot lose it.
     /// `hops` is the number of dead-letter steps that have been followed so far.
     private func keepsDeadLetter(of message: Message, hops: Int) -> Bool {
-        guard hops < Self.maxHops, let (route, keys) = deadLetterRoute(keys: message.keys), !route.passesPlugin else {
+        guard hops < DeadLetterRoute.maxSteps, let (route, keys) = deadLetterRoute(keys: message.keys),
+            !route.passesPlugin
+        else {
             return false
         }
         // The message's own TTL is not copied, because dead-lettering removes it.

@@ -28,7 +28,7 @@ package enum ReadingPolicy {
         guard broker.hasPolicies else { return "the broker has no policies" }
         if broker.user?.has(.policymaker) == false { return "that requires the policymaker tag" }
         guard let name = queue.operatorPolicy else { return nil }
-        let operatorPolicy = try await endpoint.allPolicies(vhost: queue.vhost).first {
+        let operatorPolicy = try await endpoint.reader.policies(in: queue.vhost).first {
             $0.isOperator && $0.name.exact == name.exact
         }
         return operatorPolicy?.definition["delivery-limit"] == nil ? nil : "the operator policy \(name) sets it"
@@ -37,7 +37,7 @@ package enum ReadingPolicy {
     /// The queue as it is once all readers have removed their policies. No reader can rely on that of another.
     static func ignored(in queue: QueueInfo, at endpoint: any Inspecting) async throws(EndpointError) -> QueueInfo {
         guard isName(queue.policy) else { return queue }
-        let others = try await endpoint.allPolicies(vhost: queue.vhost).filter { !isName($0.name) }
+        let others = try await endpoint.reader.policies(in: queue.vhost).filter { !isName($0.name) }
         let choice = PolicyIndex(others, on: try await endpoint.capabilities()).choice(for: queue)
         var queue = queue
         queue.policy = choice.policy

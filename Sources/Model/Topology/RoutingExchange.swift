@@ -94,7 +94,7 @@ package final class RoutingExchange: Sendable {
     }
 
     /// The only routing key that a binding matches; nil if it matches several.
-    func onlyKey(of binding: BindingInfo) -> String? {
+    package func onlyKey(of binding: BindingInfo) -> String? {
         let isLiteral = !BindingIndex.words(of: Array(binding.routingKey.utf8)).contains(where: BindingIndex.isWildcard)
         switch type {
         case "direct": return binding.routingKey

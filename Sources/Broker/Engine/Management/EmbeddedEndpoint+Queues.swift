@@ -23,13 +23,16 @@ extension EmbeddedEndpoint {
         return page.replacingItems(by: infos.sorted(by: sortField, descending: request.descending))
     }
 
-    /// Every queue with its figures. The queues are fetched as one page, because every page request has to visit all
-    /// queues anyway.
-    /// - Throws: `unreachable` if the node has stopped.
-    package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+    package func allQueues(in vhost: String?, with figures: QueueFigures) async throws(EndpointError) -> Page<
+        QueueInfo
+    >? {
         var request = QueuePageRequest(vhost: vhost)
         request.pageSize = .max
-        return try await queues(request).items
+        return try await queues(request)
+    }
+
+    package func singleQueue(_ id: QueueID, with figures: QueueFigures) async throws(EndpointError) -> QueueInfo? {
+        try await queue(vhost: id.vhost, name: id.name)
     }
 
     /// Runs `describe` for some queues on all nodes. For each queue, keeps the result from the node that knows most

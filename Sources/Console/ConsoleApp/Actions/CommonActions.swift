@@ -28,8 +28,9 @@ extension ConsoleState {
             list.toggleMark()
             list.move(by: 1)
         case .markRange: list.markRange()
-        case .markAll: list.markAll()
-        case .invertMarks: list.invertMarks()
+        case .markAll, .invertMarks:
+            if action == .markAll { list.markAll() } else { list.invertMarks() }
+            if let note = partialListNote { status = .note("marks cover \(note)") }
         case .sortMenu: dialog = ChoiceMenu.sortOrders(self)
         case .sortLeft, .sortRight: return sort(towards: action == .sortLeft ? -1 : 1)
         case .sortInvert: return invertSort()

@@ -1,3 +1,4 @@
+import WarrenAdminPanels
 import WarrenChanges
 import WarrenConfig
 import WarrenConsoleKit
@@ -17,6 +18,8 @@ package struct Snapshot: Sendable {
     let state: ConsoleState
     /// What is printed in place of the screen, if anything.
     var replacementText: String?
+    /// What the reader has left out of the list.
+    var listGaps: [String] = []
 
     /// The panel as text, without trailing spaces.
     package var text: String { replacementText ?? state.render().text }
@@ -33,12 +36,19 @@ package struct Snapshot: Sendable {
     package var isList: Bool { state.panel.listing != nil }
 
     /// The panel's list as lines of a plain-text table, in which no name is truncated.
-    package var table: [String] { state.table(of: state.list).plainLines(state.list.rows) }
+    package var table: [String] {
+        if state.panel == .permissions { return PermissionsPanel.plainMatrix(state) }
+        return state.table(of: state.list).plainLines(state.list.rows)
+    }
 
     /// A note that says which objects are missing from the list; nil if the list is complete.
     package var gap: String? {
         if let scope = state.panel.listing?.scope(state), !scope.isWhole {
             return "only \(state.panel.count(scope.loaded, of: scope.total)) are listed"
+        }
+        if !listGaps.isEmpty { return listGaps.joined(separator: "; ") }
+        if state.panel == .queues, let count = monitor.queues.value?.unreadableCount, count > 0 {
+            return "\(count.grouped) of the queues cannot be read"
         }
         // Everything that the broker lists is loaded, but the user's permissions may hide some objects.
         return state.monitor.hidden(from: state.panel)
@@ -71,61 +81,30 @@ package struct Snapshot: Sendable {
         package let description: String
     }
 
-    /// Returns this snapshot with its list completed. If the panel loaded only a part of the list, all pages are read
-    /// from `endpoint`.
+    /// Returns this snapshot with its whole list, which is read from `endpoint` if the panel has loaded only a page.
     package func withAllPages(from endpoint: any Inspecting) async throws(EndpointError) -> Snapshot {
+        guard state.panel.listing?.scope(state)?.isWhole == false else { return self }
         var state = state
         let vhost = state.pageRequest.vhost
-        func request(_ page: Int) -> ListRequest {
-            var request = ListRequest(vhost: vhost)
-            request.page = page
-            return request
-        }
+        let gaps = ListGaps()
+        let reader = endpoint.reader.noting(gaps)
         switch state.panel {
         case .queues:
-            state.monitor.queues = try await Self.completed(state.monitor.queues) { page throws(EndpointError) in
-                // Sort by name, because that order is stable from one page to the next.
-                var request = QueuePageRequest(pageSize: EndpointCapabilities.largestPage, sort: .name, vhost: vhost)
-                request.page = page
-                return try await endpoint.queues(request)
-            }
+            let list = try state.pageRequest.ordered(try await reader.queues(in: vhost, with: .statistics))
+            state.monitor.queues = state.monitor.queues.map { _ in list }
         case .exchanges:
-            state.monitor.exchanges = try await Self.completed(state.monitor.exchanges) { page throws(EndpointError) in
-                try await endpoint.exchanges(request(page))
-            }
+            let list = Page(whole: try await reader.exchanges(in: vhost))
+            state.monitor.exchanges = state.monitor.exchanges.map { _ in list }
         case .connections:
-            state.monitor.connections = try await Self.completed(state.monitor.connections) {
-                page throws(EndpointError) in
-                try await endpoint.connections(request(page))
-            }
+            let list = Page(whole: try await reader.connections(in: vhost))
+            state.monitor.connections = state.monitor.connections.map { _ in list }
         case .channels:
-            state.monitor.channels = try await Self.completed(state.monitor.channels) { page throws(EndpointError) in
-                try await endpoint.channels(request(page))
-            }
+            let list = Page(whole: try await reader.channels(in: vhost))
+            state.monitor.channels = state.monitor.channels.map { _ in list }
         default: break
         }
         state.updateList(of: state.panel)
-        return Snapshot(state: state)
-    }
-
-    /// Returns the sample with the items of all its pages, which `read` fetches by page number. A sample that is
-    /// already complete, or has no value, is returned unchanged.
-    private static func completed<Item>(
-        _ sample: Sample<Page<Item>>, _ read: (Int) async throws(EndpointError) -> Page<Item>
-    )
-        async throws(EndpointError) -> Sample<Page<Item>>
-    {
-        guard sample.value?.isWhole == false else { return sample }
-        var items: [Item] = []
-        var pageNumber = 1
-        while true {
-            let page = try await read(pageNumber)
-            items += page.items
-            if page.items.isEmpty || pageNumber >= page.pageCount {
-                return sample.map { [items] _ in Page(whole: items) }
-            }
-            pageNumber += 1
-        }
+        return Snapshot(state: state, listGaps: gaps.clauses)
     }
 
     /// Whether the diagnosis has progressed enough to be printed. Examining every suspicious object is slow on a large
@@ -189,8 +168,12 @@ extension Snapshot {
     package static func queues(at endpoint: any Inspecting, settings: ConsoleSettings, size: Size)
         async throws(EndpointError) -> Snapshot
     {
-        let monitor = try await QueueListing.read(settings.queues, at: endpoint, options: settings.diagnosis)
-        return Snapshot(of: monitor, settings: settings, size: size)
+        let gaps = ListGaps()
+        let monitor = try await QueueListing.read(
+            settings.queues, at: endpoint, options: settings.diagnosis, noting: gaps)
+        var snapshot = Snapshot(of: monitor, settings: settings, size: size)
+        snapshot.listGaps = gaps.clauses
+        return snapshot
     }
 
     /// Draws a panel from a state of the monitor. For the Events panel, it first loads the events of earlier runs.

@@ -48,7 +48,8 @@ struct TerminalSession {
             do {
                 try Data(table.text.utf8).writePrivateFile(path)
                 let rows = table.rows.count.counting("row")
-                mailbox.post(.done("\(rows) written to \(path)"))
+                let omission = table.omission.map { " (\($0))" } ?? ""
+                mailbox.post(.done("\(rows)\(omission) written to \(path)"))
             } catch {
                 mailbox.post(.trouble("\(path) could not be written: \(error.systemReason)"))
             }

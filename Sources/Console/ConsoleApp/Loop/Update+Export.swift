@@ -1,5 +1,6 @@
 import WarrenConsoleKit
 import WarrenManagementModel
+import WarrenMonitor
 import WarrenPanelKit
 
 /// Copying and exporting.
@@ -13,13 +14,20 @@ extension ConsoleState {
         return [.copy(name)]
     }
 
+    /// Says that the list is longer than the page that is loaded; nil if it is whole.
+    var partialListNote: String? {
+        guard let scope = list.listing?.scope(self), !scope.isWhole else { return nil }
+        return "only this page: \(scope.loaded.grouped) of \(scope.filtered.grouped)"
+    }
+
     /// Writes the listed rows to a file.
     mutating func export() -> [Effect] {
-        let table = TableExport(list)
+        var table = TableExport(list)
         guard !table.rows.isEmpty else {
             status = .note("export: nothing is listed")
             return []
         }
+        table.omission = partialListNote
         return [.export(table)]
     }
 

@@ -7,6 +7,8 @@ package struct TableExport: Hashable, Sendable {
     package var heads: [String]
     /// The rows, with a cell for each column. A cell is empty if the broker does not provide its value.
     package var rows: [[String]]
+    /// Says which rows of the list are missing; nil if none is.
+    package var omission: String?
 
     package init(name: String, heads: [String], rows: [[String]]) {
         self.name = name

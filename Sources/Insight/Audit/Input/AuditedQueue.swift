@@ -9,7 +9,7 @@ final class AuditedQueue {
     let kind: Kind
     /// The merged definitions of the queue's policy and its operator policy.
     let policy: [String: JSONValue]
-    private let rules: QueueRules
+    let rules: QueueRules
     /// The effective delivery limit; nil if there is none.
     let deliveryLimit: Int?
 
@@ -54,7 +54,7 @@ final class AuditedQueue {
     init?(_ info: QueueInfo, _ policies: PolicyIndex, on broker: EndpointCapabilities, nodes: [NodeInfo]) {
         let policy = policies.definition(of: info)
         let rules = QueueRules(type: info.type, arguments: info.arguments, policy: policy, on: broker.traits)
-        guard info.exclusive != true, !info.id.belongsToDelayedExchange, let kind = Kind(rawValue: rules.type.rawValue)
+        guard info.exclusive != true, !info.id.isInternalDelayQueue, let kind = Kind(rawValue: rules.type.rawValue)
         else { return nil }
         self.info = info
         self.kind = kind

@@ -54,16 +54,28 @@ package struct BrokerSnapshot: Sendable {
     package static func read(_ endpoint: any Inspecting, vhost: String? = nil) async throws(EndpointError)
         -> BrokerSnapshot
     {
+        try await SharedReads.use(SharedReads()) { () throws(EndpointError) in
+            try await readOnce(endpoint, vhost: vhost)
+        }
+    }
+
+    private static func readOnce(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError)
+        -> BrokerSnapshot
+    {
+        let listGaps = ListGaps()
+        let reader = endpoint.reader.noting(listGaps)
         var snapshot = BrokerSnapshot(source: endpoint.address, broker: try await endpoint.capabilities())
         // Read the queues first. A client declares a dead-letter exchange before its queue, so the exchange of a queue
         // that was just declared is sure to be in the later lists.
-        snapshot.queues = try await endpoint.everyQueue(vhost: vhost)
-        snapshot.exchanges = try await endpoint.everyExchange(vhost: vhost)
-        snapshot.bindings = try await endpoint.bindings(.all(vhost: vhost))
-        snapshot.policies = try await endpoint.allPolicies(vhost: vhost)
+        snapshot.queues = try await reader.queues(in: vhost)
+        snapshot.exchanges = try await reader.exchanges(in: vhost)
+        snapshot.bindings = try await reader.bindings(.all(vhost: vhost))
+        snapshot.policies = try await reader.policies(in: vhost)
         snapshot.nodes =
             try await snapshot.readUnlessRefused("Nodes") { () throws(EndpointError) in try await endpoint.nodes() }
             ?? []
+        // The nodes have shown how often the statistics change.
+        snapshot.broker = try await endpoint.capabilities()
         snapshot.forwarders = try await .read(at: endpoint)
         if let gap = snapshot.forwarders.gap {
             snapshot.gaps.append("Shovels and federation links were not checked: \(gap).")
@@ -73,17 +85,18 @@ package struct BrokerSnapshot: Sendable {
             snapshot.gaps.append("Clients and messages were not checked: the broker keeps no statistics.")
         } else {
             try await snapshot.readTraffic(
-                endpoint, vhost: vhost, holdsMessages: overview.queueTotals.messages?.value != 0)
-            try await snapshot.readAutoAckGets(endpoint, overview)
+                reader, vhost: vhost, holdsMessages: overview.queueTotals.messages?.value != 0)
+            try await snapshot.readAutoAckGets(reader, overview)
         }
         try await snapshot.checkVhostAccess(endpoint, vhost: vhost)
+        snapshot.gaps += listGaps.clauses.map { "Not everything was checked: \($0)." }
         return snapshot
     }
 
     /// Records a gap for the vhosts in which the user has no permission.
     /// - Throws: `forbidden` if that is true of all of them.
     private mutating func checkVhostAccess(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) {
-        let vhosts = try await endpoint.vhosts().filter { vhost == nil || vhost.exact == $0.name.exact }
+        let vhosts = try await endpoint.reader.vhosts().filter { vhost == nil || vhost.exact == $0.name.exact }
         let closedVhosts = vhosts.filter(\.isClosed)
         // An audit that has seen nothing must not say that all is well.
         guard closedVhosts.count < vhosts.count else {
@@ -100,16 +113,16 @@ package struct BrokerSnapshot: Sendable {
     /// Reads the consumers and the channels. If necessary, it also reads how many of each queue's bytes are persistent.
     /// `holdsMessages` is false if the broker reports that all its queues are empty.
     private mutating func readTraffic(
-        _ endpoint: any Inspecting, vhost: String?, holdsMessages: Bool
+        _ reader: BrokerReader, vhost: String?, holdsMessages: Bool
     ) async throws(EndpointError) {
         consumers = try await readUnlessRefused("Consumers") { () throws(EndpointError) in
-            try await endpoint.consumers(vhost: vhost)
+            try await reader.consumers(in: vhost)
         }
         channels =
             try await readUnlessRefused("Publishers") { () throws(EndpointError) in
-                try await endpoint.everyChannel(vhost: vhost)
+                try await reader.channels(in: vhost)
             } ?? []
-        try await readLosses(endpoint, vhost: vhost)
+        try await readLosses(reader, vhost: vhost)
         if let user = broker.user, !user.has(.monitoring) {
             gaps.append(
                 "Only the clients and vhosts of \(user.name) were checked. The rest require the monitoring tag.")
@@ -119,29 +132,18 @@ package struct BrokerSnapshot: Sendable {
         let hasDurableClassicQueue = queues.contains { $0.durable == true && ($0.type ?? .classic) == .classic }
         guard holdsMessages, hasDurableClassicQueue else { return }
         let areByteCountsMissing = queues.allSatisfy { $0.messageBytes == nil }
-        if areByteCountsMissing { try await readByteCounts(endpoint, vhost: vhost) }
+        if areByteCountsMissing { try await reader.addByteCounts(to: &queues, in: vhost) }
     }
 
-    private mutating func readLosses(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) {
+    private mutating func readLosses(_ reader: BrokerReader, vhost: String?) async throws(EndpointError) {
         var measured = self
         let wasRead: Void? = try await readUnlessRefused("Refused and returned messages") { () throws(EndpointError) in
-            measured.answers = try await .read(for: measured, vhost: vhost, at: endpoint)
-            measured.balances = try await .read(for: measured, vhost: vhost, at: endpoint)
+            measured.answers = try await .read(for: measured, vhost: vhost, at: reader.endpoint)
+            measured.balances = try await .read(for: measured, vhost: vhost, with: reader)
             let needsAdvice = !measured.balances.fullQueues.isEmpty || !measured.answers.unlistedUnroutable.isEmpty
-            if needsAdvice { measured.connections = try await endpoint.everyConnection(vhost: vhost) }
+            if needsAdvice { measured.connections = try await reader.connections(in: vhost) }
         }
-        if wasRead != nil { self = measured }
-    }
-
-    /// Fills in how many bytes each queue holds, and how many of them are persistent.
-    private mutating func readByteCounts(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) {
-        let contents = try await endpoint.queueContents(vhost: vhost)
-        let contentsByID = Dictionary(contents.map { ($0.id, $0) }) { _, last in last }
-        for index in queues.indices {
-            guard let content = contentsByID[queues[index].id] else { continue }
-            queues[index].messageBytes = content.messageBytes
-            queues[index].messageBytesPersistent = content.messageBytesPersistent
-        }
+        if wasRead != nil { self = measured } else { balances.uncountedQueues = Set(queues.map(\.id)) }
     }
 
     /// Reads a list that the audit can do without. If the broker refuses it, returns nil and records that in ``gaps``

@@ -28,7 +28,7 @@ struct PublisherAnswers: Sendable {
                 past?.rise(of: "return_unroutable") ?? channel.messageStats?.returnUnroutable?.value
         }
         if let samples {
-            let vhosts = try await endpoint.vhosts().filter { vhost == nil || vhost.exact == $0.name.exact }
+            let vhosts = try await endpoint.reader.vhosts().filter { vhost == nil || vhost.exact == $0.name.exact }
             await answers.findUnlistedUnroutable(in: vhosts, beside: snapshot.channels, samples)
         }
         return answers

@@ -22,7 +22,7 @@ package struct AuditReport: Sendable {
     /// The number of audited queues: all but the exclusive ones.
     let queueCount: Int
     /// The grade of each audited queue. If the audit could not evaluate a policy, no queue in that policy's vhost has a
-    /// grade.
+    /// grade. Nor has one without findings whose losses could not be counted.
     package let grades: [QueueID: Grade]
     /// Notes for the reader in whole sentences, such as what the audit could not check.
     package let remarks: [String]
@@ -46,7 +46,7 @@ package struct AuditReport: Sendable {
         grade = isComplete ? Grade(findings) : nil
         queueCount = auditor.queuesByID.count
         grades = Self.gradeQueues(of: auditor, by: findings, skippingVhosts: Set(ignoredPolicies.map(\.policy.vhost)))
-        let uncounted = snapshot.balances.uncountedQueues
+        let uncounted = snapshot.balances.uncountedQueues.count
         if uncounted > 0 { remarks.append("Lost messages were not counted in \(uncounted.counting("queue")).") }
         if let remark = Self.remarkOnSource(of: snapshot) { remarks.append(remark) }
         self.remarks = remarks + unusedLines.map { "Line \($0) of the ignore file matches no finding." }
@@ -66,6 +66,7 @@ package struct AuditReport: Sendable {
         where grades[queue] == .a {
             grades[queue] = .b
         }
+        for queue in auditor.snapshot.balances.uncountedQueues where grades[queue] == .a { grades[queue] = nil }
         return grades
     }
 

@@ -3,17 +3,13 @@ import WarrenTopology
 
 /// The rules about dead-letter exchanges (RabbitMQ, "Dead Letter Exchanges").
 extension Auditor {
-    /// The search for dead-letter cycles follows at most this many queues.
-    private static let maxCycleLength = 8
-
     /// For each queue, the routes of its dead letters, and the queues that dead-letter into it.
     var deadLetterGraph: (routes: [QueueID: [DeadLetterRoute]], sources: [QueueID: [AuditedQueue]]) {
         var routes = [QueueID: [DeadLetterRoute]]()
         var sources = [QueueID: [AuditedQueue]]()
         for queue in queues {
-            guard let exchange = queue.deadLetterExchange else { continue }
-            let queueRoutes = routing.deadLetterRoutes(
-                of: queue.id, exchange: exchange, key: queue.deadLetterKey, limit: Self.maxRouteQueues)
+            guard queue.deadLetterExchange != nil else { continue }
+            let queueRoutes = routing.deadLetterRoutes(of: queue.id, queue.rules)
             routes[queue.id] = queueRoutes
             for target in queueRoutes.flatMap({ $0.queueIDs(in: queue.id.vhost) }) {
                 sources[target, default: []].append(queue)
@@ -117,7 +113,7 @@ extension Auditor {
     private func cycleFinding(from start: AuditedQueue, routes: [QueueID: [DeadLetterRoute]]) -> Finding? {
         var queue = start
         var steps = [Path.Step]()
-        for _ in 0..<Self.maxCycleLength {
+        for _ in 0..<DeadLetterRoute.maxSteps {
             // If a cycle depends on a delivery limit, report it only for the queue that has the limit.
             let isStartWithLimit = queue === start && queue.deliveryLimit != nil
             let deadLettersWithoutRejection = queue.messageTTL != nil || queue.dropsHead || isStartWithLimit

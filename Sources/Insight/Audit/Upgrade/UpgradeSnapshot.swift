@@ -59,7 +59,7 @@ package struct UpgradeSnapshot: Sendable {
         var snapshot = try UpgradeSnapshot(try await BrokerSnapshot.read(endpoint))
         snapshot.connections =
             try await snapshot.brokerSnapshot.readUnlessRefused("Connections") { () throws(EndpointError) in
-                try await endpoint.everyConnection(vhost: nil)
+                try await endpoint.reader.connections(in: nil)
             } ?? []
         guard snapshot.brokerSnapshot.broker.has(.independentNodes), let broker = endpoint as? any FeatureInspecting
         else {

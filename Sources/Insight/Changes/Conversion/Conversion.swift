@@ -182,7 +182,7 @@ package struct Conversion {
             try await sleep(Self.settlingTime)
             let (ready, consumers) = try await lock.count(queue.name)
             let clients = try await QueueClients.read(queue, isGrowing: ready > previousReady, at: endpoint)
-            let unacked = try await endpoint.listedQueue(queue, withStatistics: false).messagesUnacknowledged ?? 0
+            let unacked = try await endpoint.reader.queue(queue, with: .counts).messagesUnacknowledged ?? 0
             let receivesMessages = clients.publishers != nil
             if consumers == 0, unacked == 0, !receivesMessages { return ready }
             let reasonFromCounts =
@@ -214,9 +214,7 @@ package struct Conversion {
     // MARK: The queue
 
     private func findQueue(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
-        do throws(EndpointError) { return try await endpoint.listedQueue(id, withStatistics: false) } catch .notFound {
-            return nil
-        }
+        try await endpoint.reader.existingQueue(id, with: .counts)
     }
 
     /// Puts a quorum queue in the place of the classic one, unless an earlier run or a client has already done so.
@@ -277,11 +275,13 @@ package struct Conversion {
     /// Whether an earlier run has begun to move the messages back from the temporary queue. Its first step in that is
     /// to bind the temporary exchange to the original queue's name.
     private func hasBegunWayBack() async throws(EndpointError) -> Bool {
-        try await endpoint.bindings(.fromExchange(temporary)).contains { $0.destination.exact == queue.name.exact }
+        try await endpoint.reader.bindings(.fromExchange(temporary)).contains {
+            $0.destination.exact == queue.name.exact
+        }
     }
 
     private func policyExists(_ policy: PolicyInfo) async throws(EndpointError) -> Bool {
-        try await endpoint.policies(vhost: policy.vhost).contains { $0.id == policy.id }
+        try await endpoint.reader.policies(in: policy.vhost).contains { $0.id == policy.id && !$0.isOperator }
     }
 
     /// Adds the new queue's policy, if it needs one. A missing classic queue does not prove that an earlier run added
@@ -339,7 +339,7 @@ package struct Conversion {
     private func bindTemporaryExchange(to target: QueueID) async throws(EndpointError) {
         try await endpoint.bind(
             BindingInfo(vhost: target.vhost, source: temporary.name, destination: target.name, routingKey: ""))
-        for binding in try await endpoint.bindings(.fromExchange(temporary))
+        for binding in try await endpoint.reader.bindings(.fromExchange(temporary))
         where binding.destination.exact != target.name.exact {
             try await endpoint.unbind(binding)
         }
@@ -347,7 +347,7 @@ package struct Conversion {
 
     /// The bindings of a queue, without those of the default exchange and of the temporary exchange.
     private func bindings(of id: QueueID) async throws(EndpointError) -> [BindingInfo] {
-        try await endpoint.bindings(.toQueue(id)).filter {
+        try await endpoint.reader.bindings(.toQueue(id)).filter {
             !$0.source.isEmpty && $0.source.exact != temporary.name.exact
         }
     }
@@ -405,7 +405,7 @@ package struct Conversion {
     /// Deletes the classic queue if it is empty. The quorum queue's policy is added beforehand, so that the very next
     /// request can declare that queue. This keeps the time without a queue short.
     private func deleteClassicQueue() async throws(EndpointError) {
-        try await endpoint.requireNoMessages(in: queue)
+        try await endpoint.reader.requireNoMessages(in: queue)
         try await addPolicy()
         try await endpoint.deleteQueue(vhost: queue.vhost, name: queue.name, ifEmpty: true, ifUnused: true)
     }
@@ -415,10 +415,10 @@ package struct Conversion {
     /// A quorum queue does not support `if-empty`, and only its statistics count unacknowledged messages. So this first
     /// waits for statistics that are newer than the last move.
     private func deleteTemporaryQueue() async throws(EndpointError) {
-        try await sleep(try await endpoint.capabilities().statisticsInterval)
+        try await sleep(try await endpoint.capabilities().refreshInterval)
         let deadline = ContinuousClock.now + Self.maxWait
         // The message counts are reported even when the other statistics are left out.
-        while try await endpoint.listedQueue(temporary, withStatistics: false).messages != 0 {
+        while try await endpoint.reader.queue(temporary, with: .counts).messages != 0 {
             guard .now < deadline else { throw .conversion("\(temporary.name) is not reported as empty") }
             try await sleep(Self.pollInterval)
         }

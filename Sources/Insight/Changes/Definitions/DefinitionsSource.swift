@@ -46,9 +46,9 @@ package struct DefinitionsSource: Hashable, Sendable {
             name: endpoint.address, definitions: try await endpoint.definitions(vhost: vhost))
         let isWholeBroker = vhost == nil
         if !isWholeBroker { source = source.withoutVhosts }
-        source.correctExport(exchanges: try await endpoint.everyExchange(vhost: vhost), namesVhosts: isWholeBroker)
+        source.correctExport(exchanges: try await endpoint.reader.exchanges(in: vhost), namesVhosts: isWholeBroker)
         if let vhost, try await endpoint.capabilities().has(.deletionProtection) {
-            let vhosts = try await endpoint.vhosts()
+            let vhosts = try await endpoint.reader.vhosts()
             source.isVhostProtected = vhosts.contains { $0.name.exact == vhost.exact && $0.isProtected == true }
         }
         guard isWholeBroker else { return source }

@@ -28,7 +28,8 @@ final class Approval: Sendable {
         var rest = order.droppingFirst(position)
         let start = ContinuousClock.now
         let current: BlastRadius
-        switch await rest.readConsequences(source) {
+        // The check reuses nothing of the plan, and reads each list once.
+        switch await SharedReads.use(SharedReads(), for: { await rest.readConsequences(source) }) {
         case .success(let radius): current = radius
         case .failure(let error) where order.isGroup: return Surprise(order: rest, radius: nil, reason: error.message)
         case .failure(let error): throw error

@@ -1,5 +1,6 @@
 import WarrenBasics
 package import WarrenManagementModel
+import WarrenMessagesModel
 
 /// The object that a form began with. The broker can only replace such an object as a whole, which would silently
 /// undo what another client has changed while the form was open.
@@ -12,11 +13,11 @@ package struct Baseline: Sendable {
     let readCurrent: @Sendable (any Inspecting) async throws(EndpointError) -> Fields
 
     /// Names the changes of other clients that the replacement would undo; nil if there are none.
-    func warning(at endpoint: any Inspecting, about noun: String) async throws(EndpointError) -> String? {
+    func caution(at endpoint: any Inspecting, about noun: String) async throws(EndpointError) -> Caution? {
         let current = try await readCurrent(endpoint)
         guard let current else {
-            return original == nil
-                ? nil : "Another client has deleted this \(noun) since the form was opened. This creates it again."
+            let sentence = "Another client has deleted this \(noun) since the form was opened. This creates it again."
+            return original == nil ? nil : Caution(.changedByOthers(nil), sentence)
         }
         let undone = Set(current.keys).union(replacement.keys).sorted().filter { name in
             current[name] != original?[name] && current[name] != replacement[name]
@@ -31,8 +32,11 @@ package struct Baseline: Sendable {
             }
         }
         let verb = original == nil ? "created" : "changed"
-        return
+        let theirs = Dictionary(uniqueKeysWithValues: undone.map { ($0, current[$0] ?? .null) })
+        return Caution(
+            .changedByOthers(theirs),
             "Another client has \(verb) this \(noun) since the form was opened. This \(effects.joined(separator: ", and "))."
+        )
     }
 }
 

@@ -32,7 +32,8 @@ package struct BlastRadius: Sendable {
     /// What the change does to other objects and their messages.
     package var effects: SideEffects
     /// What may be lost, delayed or duplicated, in whole sentences.
-    package var warnings: [String]
+    package var cautions: [Caution]
+    package var warnings: [String] { cautions.sentences }
     /// Whether the change needs permissions that could not be checked, so that the broker may still refuse it.
     package var arePermissionsUnknown = false
     /// The file to which the change saves messages, and the least that it adds there.
@@ -46,14 +47,14 @@ package struct BlastRadius: Sendable {
 
     package init(
         lostMessages: Int? = 0, needsTypedName: Bool = false, allowsOptions: Bool = false,
-        effects: SideEffects = SideEffects.empty, warnings: [String] = [], readAt: Duration = .zero,
+        effects: SideEffects = SideEffects.empty, cautions: [Caution] = [], readAt: Duration = .zero,
         statisticsInterval: Duration = .zero, describe: @escaping @Sendable (_ age: String) -> [String]
     ) {
         self.lostMessages = lostMessages
         self.needsTypedName = needsTypedName
         self.allowsOptions = allowsOptions
         self.effects = effects
-        self.warnings = warnings
+        self.cautions = cautions
         self.readAt = readAt
         self.statisticsInterval = statisticsInterval
         self.describe = describe

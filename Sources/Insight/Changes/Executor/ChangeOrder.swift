@@ -151,8 +151,8 @@ package struct ChangeOrder: Sendable {
             let effects = try await reader.effects(of: operations + (try await readOperations?(source) ?? []))
             var radius = try await readBlastRadius(source, effects)
             radius.effects = effects
-            if let warning = try await baseline?.warning(at: source.endpoint, about: words.noun) {
-                radius.warnings.insert(warning, at: 0)
+            if let caution = try await baseline?.caution(at: source.endpoint, about: words.noun) {
+                radius.cautions.insert(caution, at: 0)
             }
             if !parts.isEmpty, !effects.harms.isEmpty { radius.harmsOfParts = try await reader.harms(of: parts) }
             return .success(radius)

@@ -21,8 +21,8 @@ enum Consequence: Hashable, Sendable {
     case harm(Harm.ID)
     case warning(SideEffects.Warning)
     case finding(Rule)
-    /// A warning that exists only as a sentence, and the queue whose plan has it.
-    case sentence(String, about: QueueID? = nil)
+    /// A warning of a plan, and the queue whose plan it is.
+    case caution(Caution.Kind, about: QueueID? = nil)
 
     /// How far a consequence reaches.
     struct Extent: Hashable, Sendable {
@@ -53,7 +53,7 @@ extension BlastRadius {
     var consequences: [Consequence: Consequence.Extent] {
         var all = ownConsequences.merging(effects.consequences) { $1 }
         all[.loss] = Consequence.Extent(messages: lostMessages.map { [$0, effects.lostMessages].saturatedSum })
-        for warning in warnings { all[.sentence(warning)] = Consequence.Extent() }
+        for caution in cautions { all[.caution(caution.kind)] = Consequence.Extent() }
         for harm in harms { all[.harm(harm.id)] = Consequence.Extent() }
         return all
     }
@@ -102,8 +102,8 @@ extension SideEffects {
         add(.deletedBacklogs, objects: backlogs.map(\.forwarder.title))
         for (warning, names) in warnings { add(.warning(warning), objects: Array(names)) }
         for finding in findings { add(.finding(finding.rule), objects: [finding.subject.title]) }
-        for (queue, sentences) in planWarningsByQueue {
-            for sentence in sentences { all[.sentence(sentence, about: queue)] = .init() }
+        for (queue, cautions) in cautionsByQueue {
+            for caution in cautions { all[.caution(caution.kind, about: queue)] = .init() }
         }
         return all
     }

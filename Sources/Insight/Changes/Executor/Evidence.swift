@@ -38,7 +38,7 @@ extension ChangeOrder {
         switch evidence {
         case nil: return nil
         case .queue(let id, let exists):
-            let queue = try await endpoint.existingQueue(id)
+            let queue = try await endpoint.reader.existingQueue(id, with: .statistics)
             if queue?.isDown == true { return nil }
             let isFound = queue != nil
             return isFound == exists
@@ -52,19 +52,19 @@ extension ChangeOrder {
             guard !queue.isDown, let members = queue.members else { return nil }
             return members.contains(node) == exists
         case .exchange(let id, let exists):
-            let isFound = try await endpoint.everyExchange(vhost: id.vhost).contains { $0.id == id }
+            let isFound = try await endpoint.reader.exchange(id) != nil
             return isFound == exists
         case .binding(let binding):
-            return try await endpoint.bindings(binding.destinationScope).contains {
+            return try await endpoint.reader.bindings(binding.destinationScope).contains {
                 $0.source.exact == binding.source.exact && $0.routingKey.exact == binding.routingKey.exact
                     && $0.arguments == binding.arguments
             }
-        case .policy(let policy): return try await endpoint.allPolicies(vhost: policy.vhost).contains(policy)
+        case .policy(let policy): return try await endpoint.reader.policies(in: policy.vhost).contains(policy)
         case .setting(let setting):
             let id = setting.id
             return try await endpoint.configuring.settings([id.kind], vhost: id.vhost, name: id.name).contains(setting)
         case .user(let name): return try await !endpoint.configuring.settings([.user], vhost: nil, name: name).isEmpty
-        case .vhost(let name): return try await endpoint.vhosts().contains { $0.name.exact == name.exact }
+        case .vhost(let name): return try await endpoint.reader.vhosts().contains { $0.name.exact == name.exact }
         case .targetIsGone:
             // This throws `notFound` if the object is gone, which `isDone(at:)` treats as success.
             _ = try await readBlastRadius(PlanSource(endpoint), .empty)

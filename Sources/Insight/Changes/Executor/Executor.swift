@@ -70,8 +70,8 @@ package struct Executor: Sendable {
     private func readConsequences(of order: ChangeOrder) async throws(EndpointError) -> BlastRadius {
         // An order describes its queues only after its side effects are known, so they are read ahead.
         let endpoint = clients.endpoint
-        async let queues = order.operations.compactMap(\.declaredOrDeletedQueue).prefix(PlanSource.maxSingleReads)
-            .mapAtOnce { id throws(EndpointError) in try await endpoint.existingQueue(id) }
+        async let queues = order.operations.compactMap(\.declaredOrDeletedQueue).prefix(BrokerReader.maxSingleReads)
+            .mapAtOnce { id throws(EndpointError) in try await endpoint.reader.existingQueue(id, with: .statistics) }
         let radius = try await order.readConsequences(PlanSource(endpoint)).get()
         _ = await queues
         if order.usesAMQP, order.kind != .other { try await (clients.mover as? any QueuePurging)?.requireAddress() }

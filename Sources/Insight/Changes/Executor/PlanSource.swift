@@ -4,10 +4,8 @@ import WarrenTopology
 
 /// Where the plan of an order reads the broker's state.
 package struct PlanSource: Sendable {
-    /// Up to this many queues are requested one by one. Beyond that, listing their vhosts is cheaper.
-    static let maxSingleReads = 12
-
     package let endpoint: any Inspecting
+    private var reader: BrokerReader { needsCurrentCounts ? endpoint.reader.fresh : endpoint.reader }
     /// Whether counts must be those of this moment, as in the last check before a change. That may take seconds.
     private let needsCurrentCounts: Bool
     private let counter: (any QueuePurging)?
@@ -30,7 +28,7 @@ package struct PlanSource: Sendable {
     /// left out. With `countsUnacked`, the last check also makes sure that an empty queue has no unacknowledged messages.
     func queues(_ ids: [QueueID], countsUnacked: Bool = false) async throws(EndpointError) -> [QueueInfo] {
         let (queues, counts) = try await concurrently { () throws(EndpointError) in
-            try await withStatistics(ids)
+            try await reader.queues(ids, with: .statistics)
         } and: { () throws(EndpointError) in
             try await latestCounts(of: ids)
         }
@@ -39,7 +37,7 @@ package struct PlanSource: Sendable {
 
     /// Like ``queues(_:countsUnacked:)`` for all queues of a vhost, including those whose names no URL can contain.
     func queues(inVhost vhost: String) async throws(EndpointError) -> [QueueInfo] {
-        let queues = try await endpoint.everyQueue(vhost: vhost, withStatistics: true)
+        let queues = try await reader.queues(in: vhost, with: .statistics)
         return try await updating(queues, with: try await latestCounts(of: queues.map(\.id)), countsUnacked: false)
     }
 
@@ -61,7 +59,7 @@ package struct PlanSource: Sendable {
             return lengths[queue.id].map { countsUnacked && $0.consumers > 0 && $0.ready == 0 } ?? true
         }
         if hasDoubtfulZero {
-            do { try await Task.sleep(for: broker.statisticsInterval + Self.reportMargin) } catch { throw .cancelled }
+            do { try await Task.sleep(for: broker.refreshInterval + Self.reportMargin) } catch { throw .cancelled }
             queues.updateCounts(from: try await latestCounts(of: queues.map(\.id)))
             lengths = try await counter?.lengths(of: sharedQueues, at: endpoint) ?? [:]
         }
@@ -74,36 +72,12 @@ package struct PlanSource: Sendable {
     /// How late a queue's periodic report may be.
     private static let reportMargin = Duration.milliseconds(500)
 
-    private func withStatistics(_ ids: [QueueID]) async throws(EndpointError) -> [QueueInfo] {
-        guard ids.count <= Self.maxSingleReads else {
-            let listed = try await listing(of: ids, withStatistics: true)
-            return ids.compactMap { listed[$0] }
-        }
-        let results = await ids.mapAtOnce { id throws(EndpointError) in try await endpoint.existingQueue(id) }
-        return try results.map { result throws(EndpointError) in try result.get() }.compactMap { $0 }
-    }
-
-    /// The queues as listed without statistics; empty if the broker's statistics are as recent.
+    /// The queues with their own counts; empty if the broker's statistics are as recent.
     private func latestCounts(of ids: [QueueID]) async throws(EndpointError) -> [QueueID: QueueInfo] {
         guard try await endpoint.capabilities().has(.delayedStatistics) else { return [:] }
-        guard ids.count == 1 else { return try await listing(of: ids, withStatistics: false) }
-        do throws(EndpointError) {
-            return [ids[0]: try await endpoint.listedQueue(ids[0], withStatistics: false)]
-        } catch .notFound {
-            return [:]
-        }
+        return Dictionary(try await reader.queues(ids, with: .counts).map { ($0.id, $0) }) { $1 }
     }
 
-    /// Every queue in the vhosts of `ids`.
-    private func listing(of ids: [QueueID], withStatistics: Bool) async throws(EndpointError) -> [QueueID: QueueInfo] {
-        var queues: [QueueID: QueueInfo] = [:]
-        for vhost in ids.map(\.vhost).distinctNames {
-            for queue in try await endpoint.everyQueue(vhost: vhost, withStatistics: withStatistics) {
-                queues[queue.id] = queue
-            }
-        }
-        return queues
-    }
 }
 
 extension [QueueInfo] {

@@ -20,12 +20,11 @@ extension ChangeOrder {
             target: binding.destinationID, operations: [.unbind(binding)],
             logged: binding.logged,
             readBlastRadius: { source, _ throws(EndpointError) in
-                guard try await source.endpoint.bindings(.fromExchange(binding.sourceID)).contains(binding) else {
+                guard try await source.endpoint.reader.bindings(.fromExchange(binding.sourceID)).contains(binding)
+                else {
                     throw .notFound("the binding from '\(binding.source)' to '\(binding.destination)'")
                 }
-                let page = try await source.endpoint.exchanges(
-                    ListRequest(nameFilter: binding.source, vhost: binding.vhost))
-                let type = page.items.first { $0.id == binding.sourceID }?.type
+                let type = try await source.endpoint.reader.exchange(binding.sourceID)?.type
                 return BlastRadius { _ in [binding.removalSentence(type.flatMap { PluginExchange.byType[$0] })] }
             },
             perform: { clients throws(EndpointError) in

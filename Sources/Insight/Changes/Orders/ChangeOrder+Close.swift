@@ -11,8 +11,7 @@ extension ChangeOrder {
             target: ObjectID(vhost: "", name: name), operations: [.closeConnection(name)],
             logged: ["reason": .string(reason)],
             readBlastRadius: { source, _ throws(EndpointError) in
-                let page = try await source.endpoint.connections(ListRequest(nameFilter: name))
-                guard let connection = page.items.first(where: { $0.name == name }) else {
+                guard let connection = try await source.endpoint.reader.connection(named: name) else {
                     throw .notFound("connection '\(name)'")
                 }
                 return .closing(connection)

@@ -28,7 +28,9 @@ extension ChangeOrder {
     package static func restoreQueue(_ id: QueueID, _ settings: QueueSettings) -> ChangeOrder {
         var restore = declareQueue(id, settings)
         restore.perform = { [declare = restore.perform] clients throws(EndpointError) in
-            guard try await clients.endpoint.existingQueue(id) == nil else { return .accepted }
+            guard try await clients.endpoint.reader.existingQueue(id, with: .statistics) == nil else {
+                return .accepted
+            }
             return try await declare(clients)
         }
         return restore
@@ -97,7 +99,9 @@ extension NewQueue {
 
     /// The limits from which Warren cannot exempt a new dead-letter queue.
     private func harms(among effects: SideEffects, at endpoint: any Inspecting) async throws(EndpointError) -> [Harm] {
-        guard let id = deadLetters?.id, try await endpoint.existingQueue(id) == nil else { return [] }
+        guard let id = deadLetters?.id, try await endpoint.reader.existingQueue(id, with: .statistics) == nil else {
+            return []
+        }
         return effects.warnings.sorted { $0.key < $1.key }.compactMap { warning, names in
             guard case .deadLettersLimited(let policy, _) = warning, names.contains(id.name) else { return nil }
             return Harm(.lostMessages, to: [id.name], "Warren cannot exempt \(id.name) from the policy \(policy).")
@@ -110,8 +114,12 @@ extension NewQueue {
         id: QueueID, settings: QueueSettings
     )] {
         var missing: [(id: QueueID, settings: QueueSettings)] = []
-        if let deadLetters, try await endpoint.existingQueue(deadLetters.id) == nil { missing.append(deadLetters) }
-        guard let existing = try await endpoint.existingQueue(id) else { return missing + [(id, settings)] }
+        if let deadLetters, try await endpoint.reader.existingQueue(deadLetters.id, with: .statistics) == nil {
+            missing.append(deadLetters)
+        }
+        guard let existing = try await endpoint.reader.existingQueue(id, with: .statistics) else {
+            return missing + [(id, settings)]
+        }
         let differences = differences(from: existing)
         guard differences.isEmpty else {
             throw .notBegun(

@@ -25,9 +25,9 @@ extension ChangeOrder {
             var brokerChecks = false
             if ifEmpty || ifUnused {
                 // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only, so any other is asked just before.
-                let type = try await endpoint.listedQueue(id, withStatistics: false).type
+                let type = try await endpoint.reader.queue(id, with: .counts).type
                 brokerChecks = type == nil || type == .classic
-                if ifEmpty { try await endpoint.requireNoMessages(in: id) }
+                if ifEmpty { try await endpoint.reader.requireNoMessages(in: id) }
                 if !brokerChecks, let length = try await clients.length(of: id) {
                     if ifEmpty, length.ready > 0 {
                         throw .notBegun("the deletion", reason: "the queue is no longer empty")

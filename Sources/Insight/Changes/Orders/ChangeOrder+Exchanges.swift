@@ -22,11 +22,7 @@ extension ChangeOrder {
             words: Words(verb: "delete", inProgress: "Deleting", noun: "exchange", title: id.name),
             target: id, operations: [.deleteExchange(id)],
             readBlastRadius: { source, effects throws(EndpointError) in
-                let page = try await source.endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
-                let exchange = page.items.first { $0.id == id }
-                // The filter also matches longer names, so the exchange may exist on a later page.
-                let hasAllMatches = page.items.count >= page.filteredCount
-                if exchange == nil, hasAllMatches {
+                guard let exchange = try await source.endpoint.reader.exchange(id) else {
                     throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
                 }
                 return .deleting(exchange: exchange, effects: effects)

@@ -78,8 +78,8 @@ extension ChangeOrder {
         var restore = self
         restore.readBlastRadius = { source, effects throws(EndpointError) in
             var radius = try await readBlastRadius(source, effects)
-            radius.warnings +=
-                trackedFile.map { RestoreNotes.warnings(about: $0, order, on: source.endpoint.address) } ?? []
+            radius.cautions +=
+                trackedFile.map { RestoreNotes.cautions(about: $0, order, on: source.endpoint.address) } ?? []
             radius.ownHarms += trackedFile.map { RestoreNotes.harms(of: $0, order, on: source.endpoint.address) } ?? []
             return radius
         }
@@ -118,7 +118,8 @@ extension ChangeOrder {
                 // A file has a `TakenFile` marker until all the messages that were taken from the broker are restored.
                 let isOnlyCopy = TakenFile(path: path) != nil
                 return BlastRadius(
-                    needsTypedName: isOnlyCopy, warnings: isOnlyCopy ? ["Some of its messages exist nowhere else."] : []
+                    needsTypedName: isOnlyCopy,
+                    cautions: isOnlyCopy ? [Caution(.onlyCopy, "Some of its messages exist nowhere else.")] : []
                 ) { _ in
                     [
                         "Deletes \(path), \(Figures.bytes(bytes)). Its messages can then no longer be restored."

@@ -101,7 +101,7 @@ extension FixStep {
     /// - Throws: `EndpointError.notBegun` if it would undo a policy change that was made after the audit.
     package func checkCurrent(at endpoint: any Inspecting) async throws(EndpointError) {
         guard case .setPolicy(let policy, let auditedPolicies) = self else { return }
-        let currentPolicies = try await endpoint.policies(vhost: policy.vhost)
+        let currentPolicies = try await endpoint.reader.policies(in: policy.vhost).filter { !$0.isOperator }
         guard Set(currentPolicies) == Set(auditedPolicies) else {
             throw .notBegun("the change", reason: "policies have changed since the audit; run it again")
         }

@@ -55,7 +55,7 @@ extension ChangeOrder {
                 .clearPolicy(strippedPolicy.id)
             }
         order.perform = { [perform = order.perform] clients throws(EndpointError) in
-            var currentPolicy = try await clients.endpoint.allPolicies(vhost: strippedPolicy.vhost).first {
+            var currentPolicy = try await clients.endpoint.reader.policies(in: strippedPolicy.vhost).first {
                 $0.id == strippedPolicy.id && $0.isOperator == strippedPolicy.isOperator
             }
             // Strip the broker's current policy in the same way. The two are then equal unless it has been edited.
@@ -114,7 +114,7 @@ extension Baseline {
     /// For a form that sets `policy`, and began with `original`; nil if it adds one.
     package init(_ policy: PolicyInfo, replacing original: PolicyInfo?) {
         self.init(original: original?.fields, replacement: policy.fields) { endpoint throws(EndpointError) in
-            try await endpoint.allPolicies(vhost: policy.vhost).first {
+            try await endpoint.reader.policies(in: policy.vhost).first {
                 $0.id == policy.id && $0.isOperator == policy.isOperator
             }?.fields
         }

@@ -32,7 +32,7 @@ extension ChangeOrder {
             return .removed(count)
         }
         // If this fails, the result says that the count is unknown.
-        let estimate = try? await endpoint.listedQueue(id, withStatistics: false).messagesReady
+        let estimate = try? await endpoint.reader.queue(id, with: .counts).messagesReady
         if Task.isCancelled { throw .notBegun("the purge", reason: "it was stopped") }
         let count = try await endpoint.purgeQueue(vhost: id.vhost, name: id.name)
         return count.map(OrderResult.removed) ?? .purgedAbout(estimate)

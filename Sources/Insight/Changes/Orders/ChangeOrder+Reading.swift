@@ -37,7 +37,7 @@ extension ChangeOrder {
             radius.details = effects.planDetails
             return radius
         }
-        var radius = BlastRadius(warnings: notice.targetWarnings) { _ in [sendBack.summary] + notice.destinations }
+        var radius = BlastRadius(cautions: notice.targetCautions) { _ in [sendBack.summary] + notice.destinations }
         radius.ownHarms = notice.harms.filter { harm in !effects.planHarms.contains { $0.id == harm.id } }
         radius.details = (notice.details + effects.planDetails).uniqued()
         return radius

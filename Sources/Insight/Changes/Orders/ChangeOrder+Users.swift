@@ -35,7 +35,7 @@ extension ChangeOrder {
     package static func deleteUser(_ name: String, isLogin: Bool) -> ChangeOrder {
         clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
             let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
-            let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user.exact == name.exact }
+            let connections = try await endpoint.reader.connections(in: nil).filter { $0.user.exact == name.exact }
             let connectionsText = connections.count.counting("open connection")
             return BlastRadius(needsTypedName: isLogin) { age in
                 let loginWarning: [String] =
@@ -58,7 +58,7 @@ extension ChangeOrder {
             words: addUser.words, target: addUser.target, operations: addUser.operations,
             logged: addUser.logged.merging(["permissions": "^$ in every vhost"]) { _, new in new }, request: change,
             perform: { clients throws(EndpointError) in
-                let vhosts = try await clients.endpoint.vhosts()
+                let vhosts = try await clients.endpoint.reader.vhosts()
                 _ = try await addUser.perform(clients)
                 try await clients.endpoint.configuring.set(
                     vhosts.map {

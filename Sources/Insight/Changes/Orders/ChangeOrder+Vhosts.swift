@@ -28,7 +28,7 @@ extension ChangeOrder {
                 let endpoint = try clients.endpoint.configuring
                 // The same request both creates and updates a vhost, and the list on the screen may be out of date. So
                 // check first whether the vhost exists.
-                let exists = try await endpoint.vhosts().contains { $0.name.exact == name.exact }
+                let exists = try await endpoint.reader.vhosts().contains { $0.name.exact == name.exact }
                 if isNew, exists { throw .notBegun("the change", reason: "vhost '\(name)' already exists") }
                 if !isNew, !exists { throw .notFound("vhost '\(name)'") }
                 if let metadata { try await endpoint.set([.vhost(metadata)]) }
@@ -63,7 +63,7 @@ extension BlastRadius {
         }
         if let reason = vhost.info.deletionRefusal { throw .notBegun("the deletion", reason: reason) }
         let definitions = try await endpoint.configuring.definitions(vhost: name)
-        let connectionCount = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
+        let connectionCount = try await endpoint.reader.connections(in: name).count
         // Definitions leave out exclusive queues, so list the queues instead if the user has permission to.
         let queues =
             vhost.info.isClosed ? nil : try await source.queues(inVhost: name)

@@ -34,7 +34,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
             if faultState == nil {
                 nodes = try await endpoint.nodes().map { ClusterNode(name: $0.name, state: $0.state) }
             }
-            page = try await endpoint.queues(QueuePageRequest(pageSize: queueLimit))
+            page = try await endpoint.reader.firstQueues(queueLimit, in: nil, with: .statistics)
         } catch {
             // If no node is serving, listing the queues may fail. Ignore that, so that the user can still restart the
             // nodes.
@@ -57,7 +57,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
     static func readLeaders(_ endpoint: any Inspecting) async throws(EndpointError) -> ClusterSnapshot {
         let broker = try await endpoint.capabilities()
         if broker.has(.spreadingDropsMirrors) {
-            let policies = try await endpoint.policies(vhost: nil) + endpoint.operatorPolicies(vhost: nil)
+            let policies = try await endpoint.reader.policies(in: nil)
             if policies.contains(where: { $0.definition["ha-mode"] != nil }) {
                 throw .notBegun(
                     "spreading the leaders",

@@ -1,3 +1,4 @@
+import WarrenAudit
 import WarrenBasics
 import WarrenManagementModel
 import WarrenTopology
@@ -21,49 +22,75 @@ enum DelayQueues {
     private static func read(in vhost: String, leadingTo targets: [QueueID], at endpoint: any Inspecting)
         async throws(EndpointError) -> [QueueInfo]
     {
-        // A purge must stay quick, so a vhost that does not fit on one page is searched only for the usual word.
-        var request = QueuePageRequest(pageSize: EndpointCapabilities.largestPage, vhost: vhost, withStatistics: false)
-        // On a small broker the topology costs less than waiting to see whether it is needed.
-        let isSmallBroker = try await endpoint.capabilities().initialTotals.queues ?? .max <= request.pageSize
-        let (firstPage, earlyTopology) = try await concurrently { [request] () throws(EndpointError) in
-            try await endpoint.queues(request)
-        } and: {
-            isSmallBroker ? try? await VhostTopology.read(vhost, at: endpoint) : nil
+        let reader = endpoint.reader.noting(ListGaps())
+        if try await !reader.isBrokerSmall(), try await !seesSignOfDelays(around: targets, at: endpoint) { return [] }
+        let topology = VhostTopology(vhost, in: try await reader.view(of: vhost, with: .counts))
+        func holding(_ name: String) -> ViewedQueue? {
+            let queue = topology.view[QueueID(vhost: vhost, name: name)]
+            return queue.flatMap { $0.info.messages ?? 0 > 0 && !targets.contains($0.id) ? $0 : nil }
         }
-        var page = firstPage
-        if page.filteredCount > page.items.count {
-            request.nameFilter = "delay"
-            page = try await endpoint.queues(request)
-        }
-        let holding = page.items.filter { $0.messages ?? 0 > 0 && !targets.contains($0.id) }
-        let schedulingNames = targets.flatMap { FrameworkProfile.schedulingQueues(of: $0.name) }
-        let scheduling = holding.filter { schedulingNames.contains(name: $0.name) }
-
-        func isNamedForDelays(_ queue: QueueInfo) -> Bool { FrameworkProfile.Purpose.delayQueue.matches(queue.name) }
-        let candidates = holding.filter { isNamedForDelays($0) || $0.arguments["x-message-ttl"] != nil }
-        guard !candidates.isEmpty else { return scheduling }
-        let topology = if let earlyTopology { earlyTopology } else { try await VhostTopology.read(vhost, at: endpoint) }
         let targetNames = targets.map(\.name)
-        let upstream = topology.upstream(of: targetNames, areQueues: true).queues
-        let sources = candidates.filter {
-            upstream.contains($0.name.exact) && !topology.endsDelay(of: $0.name, outside: targetNames)
-        }
+        let scheduling = targetNames.flatMap(FrameworkProfile.schedulingQueues).compactMap(holding)
+        let upstream = topology.upstream(of: targetNames, areQueues: true).queues.sorted().map(\.wrappedValue)
+        let candidates = upstream.compactMap(holding).filter { $0.onlyDelays && !$0.endsDelay(outside: targets) }
+        // Only the statistics show whether a candidate has consumers, which would make it a work queue.
+        let unconsumed = try await PlanSource(endpoint).queues(candidates.map(\.id)).filter { $0.consumers ?? 0 == 0 }
+        return scheduling.map(\.info) + unconsumed
+    }
 
-        // A queue with a TTL that has consumers is a work queue.
-        let unnamed = try await PlanSource(endpoint).queues(sources.filter { !isNamedForDelays($0) }.map(\.id))
-        return scheduling + sources.filter(isNamedForDelays) + unnamed.filter { $0.consumers == 0 }
+    /// No request tells which queues send their dead letters somewhere, so only the lists of the whole vhost can show the
+    /// delay queues. On a large broker they are read only if single objects show a sign of one.
+    private static func seesSignOfDelays(around targets: [QueueID], at endpoint: any Inspecting)
+        async throws(EndpointError) -> Bool
+    {
+        guard targets.count <= BrokerReader.maxSingleReads else { return true }
+        let answers = await targets.mapAtOnce { target throws(EndpointError) in
+            try await concurrently { () throws(EndpointError) in
+                try await !endpoint.reader.queues(companions(of: target), with: .statistics).isEmpty
+            } and: { () throws(EndpointError) in
+                var reader = SideEffectReader(endpoint: endpoint)
+                return try await reader.answer { topology throws(TopologyExcerpt.Part) in
+                    try topology.showsDelays(around: target)
+                }
+            }
+        }
+        for answer in answers {
+            let (hasCompanion, hasRoute) = try answer.get()
+            if hasCompanion || hasRoute { return true }
+        }
+        return false
+    }
+
+    /// The usual names of a queue's delay queues.
+    private static func companions(of id: QueueID) -> [QueueID] {
+        let separator = id.name.last { ".-_".contains($0) } ?? "."
+        let names =
+            ["retry", "delay"].map { "\(id.name)\(separator)\($0)" } + FrameworkProfile.schedulingQueues(of: id.name)
+        return names.map { QueueID(vhost: id.vhost, name: $0) }
     }
 }
 
-extension VhostTopology {
-    /// Whether the dead letters of a delay queue certainly come to rest in other queues than `names`.
-    fileprivate func endsDelay(of queue: String, outside names: [String]) -> Bool {
-        guard rules(of: queue)?.deadLetterKey != nil, let routes = deadLetterRoutes(of: queue)?.routes else {
-            return false
+extension TopologyExcerpt {
+    /// Whether a queue's dead letters go on from the queue that they reach, or whether one of the two exchanges before it
+    /// is named for delays, as those of Celery and NServiceBus are.
+    fileprivate func showsDelays(around id: QueueID) throws(Part) -> Bool {
+        guard let queue = try settings(of: id) else { return false }
+        let broker = try broker().traits
+        let behind = try definitions(of: id.vhost, behind: [queue]).queues
+        if behind.contains(where: { QueueRules($0, on: broker).deadLetterExchange != nil }) { return true }
+        var sources = try bindings(.toQueue(id)).map(\.sourceID)
+        for source in Set(sources) { sources += try bindings(.toExchange(source)).map(\.sourceID) }
+        if sources.contains(where: { QueueRole(suggestedBy: $0.name) == .delay }) { return true }
+        for name in FrameworkProfile.retryExchanges where try exchange(ObjectID(vhost: id.vhost, name: name)) != nil {
+            return true
         }
-        return routes.flatMap(\.queues).map(\.wrappedValue).allSatisfy { next in
-            let isDelayQueue = rules(of: next)?.messageTTL != nil || FrameworkProfile.Purpose.delayQueue.matches(next)
-            return !isDelayQueue && !names.contains(name: next)
-        }
+        return false
+    }
+}
+
+extension ViewedQueue {
+    /// Whether the dead letters of this delay queue certainly come to rest in other queues than `targets`.
+    fileprivate func endsDelay(outside targets: [QueueID]) -> Bool {
+        rules.deadLetterKey != nil && deadLetterTargets.allSatisfy { !$0.onlyDelays && !targets.contains($0.id) }
     }
 }

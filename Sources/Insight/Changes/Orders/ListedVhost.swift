@@ -18,7 +18,7 @@ package struct ListedVhost: Hashable, Sendable, Encodable {
             seesUsers ? [.vhostLimit, .permission] : [.vhostLimit], vhost: nil, name: nil)
         let limits = Dictionary(settings.vhostLimits.byOwner.map { ($0.owner.exact, $0.limits) }) { _, last in last }
         let permissions = Dictionary(grouping: settings.permissions, by: \.vhost.exact)
-        return try await endpoint.vhosts().map { info in
+        return try await endpoint.reader.vhosts().map { info in
             ListedVhost(
                 info: info, limits: limits[info.name.exact] ?? [:],
                 permissions: seesUsers ? permissions[info.name.exact] ?? [] : nil)

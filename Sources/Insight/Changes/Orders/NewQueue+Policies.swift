@@ -12,7 +12,7 @@ extension NewQueue {
             throw .notPermitted(reason: "settings by policy require the policymaker tag")
         }
         guard maySetPolicies, deadLetters != nil || !policyKeys.queue.isEmpty else { return [] }
-        let existing = try await endpoint.allPolicies(vhost: id.vhost)
+        let existing = try await endpoint.reader.policies(in: id.vhost)
         let index = PolicyIndex(existing, on: broker)
 
         func policy(for id: QueueID, _ edit: (inout [String: JSONValue]) -> Void) throws(EndpointError) -> PolicyInfo? {
@@ -32,7 +32,7 @@ extension NewQueue {
         }
 
         var policies: [PolicyInfo?] = []
-        if let deadLetters, try await endpoint.existingQueue(deadLetters.id) == nil {
+        if let deadLetters, try await endpoint.reader.existingQueue(deadLetters.id, with: .statistics) == nil {
             policies.append(
                 try policy(for: deadLetters.id) { definition in
                     for key in SideEffectReader.limitKeys { definition[key] = nil }

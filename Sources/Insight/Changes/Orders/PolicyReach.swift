@@ -20,17 +20,16 @@ struct PolicyReach: Hashable, Sendable {
         _ endpoint: any Inspecting, _ id: ObjectID, isOperator: Bool = false
     ) async throws(EndpointError) -> PolicyReach {
         let policies =
-            isOperator
-            ? try await endpoint.operatorPolicies(vhost: id.vhost) : try await endpoint.policies(vhost: id.vhost)
+            try await endpoint.reader.policies(in: id.vhost).filter { $0.isOperator == isOperator }
         guard let policy = policies.first(where: { $0.name.exact == id.name.exact }) else {
             throw .notFound("policy '\(id.name)' in vhost '\(id.vhost)'")
         }
-        let page = try await endpoint.queues(
-            QueuePageRequest(pageSize: EndpointCapabilities.largestPage, vhost: id.vhost))
+        let page = try await endpoint.reader.firstQueues(
+            EndpointCapabilities.largestPage, in: id.vhost, with: .statistics)
         var exchanges: [String] = []
         let isForExchanges = policy.appliesTo == "exchanges" || policy.definition["shards-per-node"] != nil
         if isForExchanges, !isOperator {
-            exchanges = try await endpoint.everyExchange(vhost: id.vhost).filter { $0.policy.exact == id.name.exact }
+            exchanges = try await endpoint.reader.exchanges(in: id.vhost).filter { $0.policy.exact == id.name.exact }
                 .map(\.name).sorted()
         }
         return PolicyReach(

@@ -44,9 +44,9 @@ struct PolicyStaging {
     private func droppingQueues(under policy: PolicyInfo) async throws(EndpointError) -> [QueueInfo] {
         let broker = try await endpoint.capabilities()
         let (policies, queues) = try await concurrently { () throws(EndpointError) in
-            try await endpoint.allPolicies(vhost: policy.vhost)
+            try await endpoint.reader.policies(in: policy.vhost)
         } and: { () throws(EndpointError) in
-            try await endpoint.everyQueue(vhost: policy.vhost)
+            try await endpoint.reader.queues(in: policy.vhost)
         }
         let before = PolicyIndex(policies, on: broker)
         let others = policies.filter { $0.id != policy.id || $0.isOperator != policy.isOperator }

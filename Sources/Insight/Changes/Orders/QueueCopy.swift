@@ -129,13 +129,13 @@ package struct QueueCopy: Hashable, Sendable {
     {
         let endpoint = clients.endpoint
         let start = ContinuousClock.now
-        let statisticsLag = try await endpoint.capabilities().statisticsInterval
+        let statisticsLag = try await endpoint.capabilities().refreshInterval
         var emptySince: ContinuousClock.Instant?
         // Never delete a queue that has consumers: one may take a message at any moment, and the counts would show that
         // too late.
         if tally.consumers > 0 { return Self.consumerRefusal }
         while true {
-            let queueInfo = try await endpoint.listedQueue(queue, withStatistics: false)
+            let queueInfo = try await endpoint.reader.queue(queue, with: .counts)
             let isClassic = queueInfo.type == nil || queueInfo.type == .classic
             if queueInfo.messages != 0 {
                 emptySince = nil

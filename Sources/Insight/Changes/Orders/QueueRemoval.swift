@@ -86,10 +86,14 @@ struct QueueRemoval: Sendable {
     {
         let remarks = isDeletion ? try await sentencesAboutUse(of: queues, at: source.endpoint) : delayed
         let broker = try await source.endpoint.capabilities().traits
-        let plain =
+        var plain =
             isDeletion
             ? BlastRadius.deleting(queues, effects: effects, remarks: remarks)
             : .purging(queues, on: broker, remarks: remarks)
+        if broker.has(.internalRetryQueues) {
+            let retryQueues = try await source.queues(queues.map(\.id.internalRetryQueue))
+            plain.addRetries(in: retryQueues, canSpare: !isDeletion)
+        }
         return copies.isEmpty ? plain : try keepingCopies(of: queues, undoing: plain.undos, remarks: remarks)
     }
 
@@ -101,7 +105,7 @@ struct QueueRemoval: Sendable {
         var publishedTo: [String] = []
         for queue in queues {
             let use =
-                queues.count <= PlanSource.maxSingleReads
+                queues.count <= BrokerReader.maxSingleReads
                 ? try await RecentUse.read(queue, at: endpoint) : RecentUse(ratesOf: queue)
             if use.isPolled { polled.append(queue.name) }
             if use.isPublishedTo { publishedTo.append(queue.name) }
@@ -221,6 +225,25 @@ extension BlastRadius {
                     else: canConsume ? .precaution : .refusal))
         }
         return radius
+    }
+
+    /// Adds the retries that LavinMQ keeps in internal queues, and deletes together with the messages of their queues. A
+    /// purge can spare them, by consuming the ready messages.
+    fileprivate mutating func addRetries(in retryQueues: [QueueInfo], canSpare: Bool) {
+        for retryQueue in retryQueues {
+            guard let id = retryQueue.id.retriedQueue, let count = retryQueue.messages, count > 0 else { continue }
+            let retries = "\(count.counting("delayed message"))."
+            guard canSpare else {
+                ownImpacts.append(Impact(.loss, .now, "Also deleted: \(retries)"))
+                ownConsequences[.deletionOfMessages(retryQueue.id)] = .init(messages: count)
+                continue
+            }
+            selectivelyPurged.insert(id)
+            ownHarms.append(
+                Harm(
+                    .lostMessages, to: [id.name], "Not purged: \(retries)", headline: "Also delete \(retries)",
+                    else: .precaution))
+        }
     }
 
     /// What deleting queues destroys, with undos that declare them again. `effects` holds the bindings and auto-delete

@@ -19,10 +19,10 @@ extension ClosedClients {
     /// on one page and one of them could be deleted.
     package static let byNode = PolledList<[String: ClosedClients]>("clients", minInterval: minInterval) {
         endpoint, _ throws(EndpointError) in
-        let request = QueuePageRequest(pageSize: EndpointCapabilities.largestPage, withStatistics: false)
+
         let nodes = try await endpoint.nodes()
         guard nodes.count > 1 else { return [:] }
-        let page = try await endpoint.queues(request)
+        let page = try await endpoint.reader.firstQueues(EndpointCapabilities.largestPage, in: nil, with: .counts)
         guard page.isWhole, page.items.contains(where: { $0.autoDelete == true && $0.exclusive != true }) else {
             return [:]
         }
@@ -59,7 +59,7 @@ extension SideEffectReader {
         let namesElsewhere = Set(connections.filter { $0.node != nil && $0.node != node }.map(\.name))
         guard !namesElsewhere.isEmpty else { return [] }
         do throws(EndpointError) {
-            let consumers = try await endpoint.consumers(vhost: nil)
+            let consumers = try await endpoint.reader.consumers(in: nil)
             let consumersElsewhere = consumers.filter {
                 $0.channelDetails?.connectionName.map(namesElsewhere.contains) == true
             }

@@ -7,14 +7,12 @@ import WarrenTopology
 /// Reads what ``SideEffectFinder`` asks for, and adds the plans of moves and the audit's findings to its result.
 /// It keeps what it has read, so one reader can judge several alternatives with few requests.
 struct SideEffectReader {
-    /// The audit is skipped in a vhost with more queues than this. It reads every queue and binding, which would delay
-    /// each dialog by seconds.
-    private static let maxAuditedQueues = 2_000
     /// The policy keys that can make a queue drop messages.
     static let limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
 
     let endpoint: any Inspecting
     var topology = TopologyExcerpt()
+    private var hasReadAhead = false
 
     init(endpoint: any Inspecting) { self.endpoint = endpoint }
 
@@ -27,10 +25,7 @@ struct SideEffectReader {
     /// conversions, and the findings that the audit would add.
     /// - Throws: If the broker does not answer, or if a move or a conversion is not possible.
     mutating func effects(of changes: [BrokerOperation]) async throws(EndpointError) -> SideEffects {
-        if let vhost = changes.lazy.compactMap(\.auditedVhost).first {
-            let onlyDeclaresQueues = changes.allSatisfy { if case .declareQueue = $0 { true } else { false } }
-            await readAhead(in: vhost, withBindings: !onlyDeclaresQueues)
-        }
+        await readAhead(for: changes)
         let finder = try await answer { topology throws(TopologyExcerpt.Part) in
             try SideEffectFinder(changes, in: topology)
         }
@@ -76,20 +71,22 @@ struct SideEffectReader {
         return harms
     }
 
-    /// Prefetches the lists that the audit will need, with concurrent requests instead of one by one. On a large broker
-    /// the vhost's queues are counted first.
-    private mutating func readAhead(in vhost: String, withBindings: Bool) async {
-        let hasAlreadyRead = (try? topology.queueCount(in: vhost)) != nil
-        guard !hasAlreadyRead else { return }
-        let settings: [TopologyExcerpt.Part] = [.policies(vhost), .forwarders]
-        let bindings: [TopologyExcerpt.Part] = withBindings ? [.bindings(.all(vhost: vhost))] : []
-        let lists = [.queues(vhost), .exchanges(vhost)] + bindings
-        let brokerQueueCount = (try? await endpoint.capabilities())?.initialTotals.queues ?? .max
-        if brokerQueueCount <= Self.maxAuditedQueues { return await topology.readAhead(settings + lists, at: endpoint) }
-
-        await topology.readAhead(settings + [.queueCount(vhost)], at: endpoint)
-        guard let count = try? topology.queueCount(in: vhost), count <= Self.maxAuditedQueues else { return }
-        await topology.readAhead(lists, at: endpoint)
+    /// Requests what the audit will need at the same time, instead of one part after another.
+    private mutating func readAhead(for changes: [BrokerOperation]) async {
+        guard let vhost = changes.lazy.compactMap(\.auditedVhost).first, !hasReadAhead else { return }
+        hasReadAhead = true
+        let declared = changes.compactMap { change -> QueueID? in
+            if case .declareQueue(let id, _) = change { id } else { nil }
+        }
+        var parts: [TopologyExcerpt.Part] = [.policies(vhost), .forwarders]
+        if declared.count < changes.count || declared.count > BrokerReader.maxSingleReads {
+            parts += [.queues(vhost), .exchanges(vhost), .bindings(.all(vhost: vhost))]
+        } else if (try? await endpoint.reader.isBrokerSmall()) == true {
+            parts.append(.queues(vhost))
+        } else {
+            parts += declared.map(TopologyExcerpt.Part.settings)
+        }
+        await topology.readAhead(parts, at: endpoint)
     }
 
     /// Returns the result of `question`. Whenever it throws a missing part of the topology, this reads that part from
@@ -113,8 +110,7 @@ struct SideEffectReader {
         for conversion in conversions {
             guard case .success(let plan) = conversion.plan else { continue }
             effects.planHarms += plan.harms
-            if plan.warnings.isEmpty { continue }
-            effects.planWarningsByQueue[conversion.queue] = plan.lastingWarnings
+            if !plan.cautions.isEmpty { effects.cautionsByQueue[conversion.queue] = plan.cautions }
         }
         if conversions.count == 1 {
             let plan = try conversions[0].plan.get()
@@ -163,21 +159,23 @@ struct SideEffectReader {
             let plans = try await MovePlan.read(saving: orders.map(\.order), at: endpoint)
             let warnings = plans.map { (queue: $0.order.from, lines: MoveNotice($0).warnings) }
             effects.planHarms += plans.flatMap { MoveNotice($0).harms }
-            for (queue, lines) in warnings where !lines.isEmpty { effects.planWarningsByQueue[queue] = lines }
+            for plan in plans {
+                let cautions = MoveNotice(plan).cautions
+                if !cautions.isEmpty { effects.cautionsByQueue[plan.order.from] = cautions }
+            }
             effects.planWarnings += Self.merge(warnings)
             return
         }
         for (order, otherVhost) in orders {
             if case .file(let file) = order.source, edits.newQueues[order.from] != nil {
                 // These same changes declare the queue to restore into, so there is no plan to read yet.
-                effects.addWarnings(
-                    RestoreNotes.warnings(about: file, order, on: endpoint.address), ofPlanFor: order.from)
+                effects.add(RestoreNotes.cautions(about: file, order, on: endpoint.address), ofPlanFor: order.from)
                 continue
             }
             // Fail early if the target queue does not exist. Forms call this while a name is being typed, and the plan
             // would read the whole vhost each time.
             if otherVhost == nil, case .queue(let name) = order.target {
-                _ = try await endpoint.listedQueue(QueueID(vhost: order.from.vhost, name: name), withStatistics: false)
+                _ = try await endpoint.reader.queue(QueueID(vhost: order.from.vhost, name: name), with: .counts)
             }
             var plan = try await MovePlan.read(order, at: endpoint, to: otherVhost)
             if order.publishes { await plan.readCounts(at: endpoint, to: otherVhost) }
@@ -187,25 +185,18 @@ struct SideEffectReader {
 
     // MARK: The audit
 
-    /// Audits a vhost as it is now and as it would be after the edits, and adds the new findings to `effects`. A vhost
-    /// with too many queues is recorded as not checked instead.
+    /// Audits a vhost as it is now and as it would be after the edits, and adds the new findings to `effects`.
     private mutating func audit(_ vhost: String, after edits: TopologyEdits, into effects: inout SideEffects)
         async throws(EndpointError)
     {
         let broker = try await endpoint.capabilities()
-        let isTooLarge = try await answer { topology throws(TopologyExcerpt.Part) in
-            try topology.queueCount(in: vhost) > Self.maxAuditedQueues
-        }
+        let isSmall = try await endpoint.reader.isBrokerSmall()
         let before = try await answer { topology throws(TopologyExcerpt.Part) in
-            try topology.definitions(of: vhost, before: edits, withObjects: !isTooLarge)
+            guard edits.onlyAddsQueues else { return try topology.definitions(of: vhost) }
+            return try topology.definitions(of: vhost, aroundQueuesAddedBy: edits, listsQueues: isSmall)
         }
         let edited = edits.applied(to: before, in: vhost, on: broker)
         findLimitedDeadLetters(in: edited, of: vhost, after: edits, on: broker, into: &effects)
-        guard !isTooLarge else {
-            effects.notChecked.insert(
-                "the audit's rules (the vhost has more than \(Self.maxAuditedQueues.grouped) queues)")
-            return
-        }
         for finding in edited.findings(addedSince: before, on: broker) where !effects.alreadyReports(finding) {
             // A finding about a new queue follows from the settings that the user chose for it, so it is no surprise.
             // A critical one is still reported like any other finding.
@@ -287,15 +278,15 @@ extension BrokerOperation {
 }
 
 extension SideEffects {
-    fileprivate mutating func addWarnings(_ warnings: [String], ofPlanFor queue: QueueID) {
-        planWarnings += warnings
-        if !warnings.isEmpty { planWarningsByQueue[queue, default: []] += warnings }
+    fileprivate mutating func add(_ cautions: [Caution], ofPlanFor queue: QueueID) {
+        planWarnings += cautions.sentences
+        if !cautions.isEmpty { cautionsByQueue[queue, default: []] += cautions }
     }
 
     /// Adds what the user is told about a move.
     package mutating func add(_ plan: MovePlan) {
         let notice = MoveNotice(plan)
-        addWarnings(notice.warnings, ofPlanFor: plan.order.from)
+        add(notice.cautions, ofPlanFor: plan.order.from)
         planDestinations += notice.destinations
         planDetails += notice.details
         planHarms += notice.harms

@@ -79,7 +79,7 @@ package struct SideEffects: Hashable, Sendable {
     package var planDestinations: [String] = []
     package var planHarms: [Harm] = []
     /// The same warnings as each queue's own plan has them, however many queues are planned together.
-    var planWarningsByQueue: [QueueID: [String]] = [:]
+    var cautionsByQueue: [QueueID: [Caution]] = [:]
     /// Whether a requeue can drop the messages of a move, so that those on their way are at risk.
     package var risksUnsavedMessages = false
     /// How far an earlier run has got, if the change converts a single queue.
@@ -99,6 +99,8 @@ package struct SideEffects: Hashable, Sendable {
         /// The number of messages; nil if their queue cannot be read, for example because it is on another broker.
         let count: Int?
     }
+
+    mutating func warn(_ warning: Warning, of name: String) { warnings[warning, default: []].insert(name) }
 
     /// Whether the side effects are harmless enough that the user need not confirm them.
     package var isHarmless: Bool {

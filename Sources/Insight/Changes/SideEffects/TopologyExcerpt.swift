@@ -16,10 +16,11 @@ struct TopologyExcerpt: Sendable {
         case owner(QueueID)
         case bindings(BindingScope)
         case queues(String)
+        case exchange(ObjectID)
         case exchanges(String)
         case consumers(String)
         case policies(String)
-        case queueCount(String)
+
         case permissions(String)
         case connection(String)
         case conversions([QueueID])
@@ -31,9 +32,6 @@ struct TopologyExcerpt: Sendable {
         let plan: Result<ConversionPlan, EndpointError>
     }
 
-    /// The maximum number of queues, or of lists of bindings, that are requested individually. Beyond that, listing the
-    /// whole vhost is cheaper.
-    private static let maxSingleReads = 6
     /// The maximum number of exclusive queues whose owner is requested. RabbitMQ's lists do not name the owners, so
     /// each costs a request.
     private static let maxOwnerReads = 40
@@ -50,6 +48,8 @@ struct TopologyExcerpt: Sendable {
     /// The vhosts of which every queue is in `measuredQueues`.
     private var vhostsWithAllStatistics: Set<String> = []
     private var queuesByVhost: [String: [ObjectID: QueueInfo]] = [:]
+    /// Nil for an exchange that does not exist.
+    private var singleExchanges: [ObjectID: ExchangeInfo?] = [:]
     private var exchangesByVhost: [String: [ObjectID: ExchangeInfo]] = [:]
     private var bindingsByScope: [BindingScope: [BindingInfo]] = [:]
     /// The vhosts of which every binding is in `bindingsByScope`.
@@ -57,7 +57,6 @@ struct TopologyExcerpt: Sendable {
     /// The consumers of each vhost; nil if the broker refuses to list them.
     private var consumersByVhost: [String: [ConsumerInfo]?] = [:]
     private var policiesByVhost: [String: [PolicyInfo]] = [:]
-    private var queueCounts: [String: Int] = [:]
     private var permissionsByVhost: [String: [Setting]] = [:]
     private var connectionsByName: [String: [ConnectionInfo]] = [:]
     private var allConnections: [ConnectionInfo]?
@@ -68,7 +67,11 @@ struct TopologyExcerpt: Sendable {
     /// The errors of the parts that ``readAhead(_:at:)`` failed to read. These parts are not requested again.
     private var failures: [Part: EndpointError] = [:]
     /// The parts that count as empty because the user may not read them, each with the reason.
-    private(set) var unreadable: Set<String> = []
+    private var refused: Set<String> = []
+    private let gaps = ListGaps()
+
+    /// What is missing from the excerpt, each with the reason.
+    var unreadable: Set<String> { refused.union(gaps.clauses.map { "some objects (\($0))" }) }
 
     // MARK: Questions
 
@@ -101,69 +104,11 @@ struct TopologyExcerpt: Sendable {
 
     func conversions(of ids: [QueueID]) throws(Part) -> [Conversion] { try known(plans[ids], else: .conversions(ids)) }
 
-    func queueCount(in vhost: String) throws(Part) -> Int {
-        try known(queuesByVhost[vhost]?.count ?? queueCounts[vhost], else: .queueCount(vhost))
-    }
-
     /// Throws unless the policies, queues and exchanges of a vhost have been read.
     func requireLists(of vhost: String) throws(Part) {
         if policiesByVhost[vhost] == nil { throw .policies(vhost) }
         if queuesByVhost[vhost] == nil { throw .queues(vhost) }
         if exchangesByVhost[vhost] == nil { throw .exchanges(vhost) }
-    }
-
-    /// The definitions of a vhost, as far as the audit needs them to judge some edits. Unless `withObjects` is true, they
-    /// contain only the policies.
-    func definitions(of vhost: String, before edits: TopologyEdits, withObjects: Bool) throws(Part) -> VhostDefinitions
-    {
-        let policies = try policies(in: vhost)
-        guard withObjects else {
-            return VhostDefinitions(
-                queues: [], exchanges: [], bindings: [], policies: policies, forwarders: Forwarders())
-        }
-        var definitions = VhostDefinitions(
-            queues: try queues(in: vhost), exchanges: try exchanges(in: vhost), bindings: [], policies: policies,
-            forwarders: try forwarders().withDerivedLinks)
-        if edits.onlyAddsQueues {
-            let queues = edits.applied(to: definitions, in: vhost, on: try broker()).queues
-            definitions.bindings = try bindings(aroundNew: Set(edits.newQueues.keys), among: queues)
-        } else {
-            definitions.bindings = try bindings(.all(vhost: vhost))
-        }
-        return definitions
-    }
-
-    /// The bindings that decide where the dead letters of new queues go, and whose dead letters can reach them. Nothing
-    /// is bound to a new queue, so only the default exchange leads there.
-    private func bindings(aroundNew newIDs: Set<QueueID>, among queues: [QueueInfo]) throws(Part) -> [BindingInfo] {
-        let broker = try broker().traits
-        let rulesByQueue = Dictionary(queues.map { ($0.id, QueueRules($0, on: broker)) }) { $1 }
-        let possibleSources = rulesByQueue.filter { $1.deadLetterExchange == "" && $1.deadLetterKey == nil }.keys
-        var pending = newIDs.union(possibleSources).sorted().map(BindingScope.toQueue)
-        var visited: Set<BindingScope> = []
-        var found: Set<BindingInfo> = []
-        while let scope = pending.popLast() {
-            guard visited.insert(scope).inserted else { continue }
-            let id = scope.end
-            if case .toQueue = scope {
-                guard let rules = rulesByQueue[id], let exchange = rules.deadLetterExchange else { continue }
-                // Without a key of their own, dead letters keep the one with which they came in.
-                if rules.deadLetterKey == nil, !newIDs.contains(id) { found.formUnion(try bindings(scope)) }
-                let name = exchange.isEmpty ? rules.deadLetterKey : exchange
-                guard let target = name.map({ ObjectID(vhost: id.vhost, name: $0) }) else { continue }
-                pending.append(exchange.isEmpty ? .toQueue(target) : .fromExchange(target))
-            } else if let exchange = try exchange(id) {
-                let outgoing = try bindings(scope)
-                found.formUnion(outgoing)
-                pending += outgoing.map {
-                    $0.destinationType == .queue ? .toQueue($0.destinationID) : .fromExchange($0.destinationID)
-                }
-                if let name = try alternate(of: exchange), !name.isEmpty {
-                    pending.append(.fromExchange(ObjectID(vhost: id.vhost, name: name)))
-                }
-            }
-        }
-        return found.sorted { ($0.source, $0.destination, $0.routingKey) < ($1.source, $1.destination, $1.routingKey) }
     }
 
     /// The alternate exchange that an argument or a policy names.
@@ -226,8 +171,8 @@ struct TopologyExcerpt: Sendable {
     }
 
     func exchange(_ id: ObjectID) throws(Part) -> ExchangeInfo? {
-        guard let exchanges = exchangesByVhost[id.vhost] else { throw .exchanges(id.vhost) }
-        return exchanges[id]
+        if let exchanges = exchangesByVhost[id.vhost] { return exchanges[id] }
+        return try known(singleExchanges[id], else: .exchange(id))
     }
 
     /// The bindings in a scope, except for the implicit ones of the default exchange.
@@ -269,7 +214,7 @@ struct TopologyExcerpt: Sendable {
                 guard wasAssumedEmpty else { throw error }
             case (.forbidden, _):
                 guard let partDescription = assumeEmpty(part) else { throw error }
-                unreadable.insert("\(partDescription) (this user may not read them)")
+                refused.insert("\(partDescription) (this user may not read them)")
             default: throw error
             }
         }
@@ -297,7 +242,8 @@ struct TopologyExcerpt: Sendable {
     /// Adds the lists and the failures from one of the copies that ``readAhead(_:at:)`` has filled.
     private mutating func mergeLists(from copy: TopologyExcerpt) {
         allForwarders = allForwarders ?? copy.allForwarders
-        queueCounts.merge(copy.queueCounts) { $1 }
+        capabilities = capabilities ?? copy.capabilities
+        singleQueues.merge(copy.singleQueues) { $1 }
         queuesByVhost.merge(copy.queuesByVhost) { $1 }
         exchangesByVhost.merge(copy.exchangesByVhost) { $1 }
         policiesByVhost.merge(copy.policiesByVhost) { $1 }
@@ -315,7 +261,8 @@ struct TopologyExcerpt: Sendable {
             vhostsWithAllStatistics.insert(id.vhost)
             owners[id] = .some(nil)
             return assumeEmpty(.queues(id.vhost))
-        case .queues(let vhost), .queueCount(let vhost):
+        case .exchange(let id): return assumeEmpty(.exchanges(id.vhost))
+        case .queues(let vhost):
             queuesByVhost[vhost] = queuesByVhost[vhost] ?? [:]
             return "the queues of vhost \(vhost)"
         case .bindings(let scope):
@@ -341,26 +288,26 @@ struct TopologyExcerpt: Sendable {
     /// bindings, are requested individually. After that, or if no URL can address the object, the whole list is
     /// requested instead.
     private mutating func request(_ part: Part, at endpoint: any Inspecting) async throws(EndpointError) {
+        let reader = endpoint.reader.noting(gaps)
         switch part {
         case .broker: capabilities = try await endpoint.capabilities()
-        case .vhosts: allVhosts = try await endpoint.vhosts()
+        case .vhosts: allVhosts = try await reader.vhosts()
         case .forwarders:
             allForwarders = try await Forwarders.read(at: endpoint)
         case .connection(let name) where connectionsByName.isEmpty:
-            connectionsByName[name] = try await endpoint.connections(ListRequest(nameFilter: name)).items
-        case .connection, .connections: allConnections = try await endpoint.everyConnection(vhost: nil)
+            connectionsByName[name] = [try await reader.connection(named: name)].compactMap { $0 }
+        case .connection, .connections: allConnections = try await reader.connections(in: nil)
         case .permissions(let vhost):
             permissionsByVhost[vhost] = try await endpoint.configuring.settings(
                 [.permission, .topicPermission], vhost: vhost, name: nil)
         case .conversions(let ids):
             plans[ids] = zip(ids, try await ConversionPlan.read(ids, at: endpoint)).map(Conversion.init)
-        case .queueCount(let vhost):
-            queueCounts[vhost] = try await endpoint.queues(
-                QueuePageRequest(pageSize: 1, vhost: vhost, withStatistics: false)
-            ).filteredCount
-        case .settings(let id) where singleQueues.count < Self.maxSingleReads:
+        case .exchange(let id) where singleExchanges.count < BrokerReader.maxSingleReads:
+            singleExchanges[id] = .some(try await reader.exchange(id))
+        case .exchange(let id): try await read(.exchanges(id.vhost), at: endpoint)
+        case .settings(let id) where singleQueues.count < BrokerReader.maxSingleReads:
             try await requestSettings(of: id, at: endpoint)
-        case .statistics(let id) where id.isAddressable && measuredQueues.count < Self.maxSingleReads:
+        case .statistics(let id) where id.isAddressable && measuredQueues.count < BrokerReader.maxSingleReads:
             try await requestStatistics(of: id, at: endpoint)
         case .owner(let id):
             // The same response has the statistics, so keep them too.
@@ -369,20 +316,21 @@ struct TopologyExcerpt: Sendable {
         case .settings(let id): try await read(.queues(id.vhost), at: endpoint)
         case .statistics(let id):
             try await requestAllStatistics(in: id.vhost, at: endpoint)
-        case .bindings(let scope) where scope.end.isAddressable && bindingsByScope.count < Self.maxSingleReads:
-            bindingsByScope[scope] = try await endpoint.bindings(scope)
+        case .bindings(.all(let vhost)): try await requestAllBindings(in: vhost ?? "", at: endpoint)
+        case .bindings(let scope) where scope.end.isAddressable && bindingsByScope.count < BrokerReader.maxSingleReads:
+            bindingsByScope[scope] = try await reader.bindings(scope)
         case .bindings(let scope):
             try await requestAllBindings(in: scope.end.vhost, at: endpoint)
         case .queues(let vhost):
             let queues = try await addingPolicies(
-                to: try await endpoint.everyQueue(vhost: vhost), in: vhost, at: endpoint)
+                to: try await reader.queues(in: vhost), in: vhost, at: endpoint)
             queuesByVhost[vhost] = Dictionary(queues.map { ($0.id, $0) }) { $1 }
         case .exchanges(let vhost):
-            let exchanges = try await endpoint.everyExchange(vhost: vhost)
+            let exchanges = try await reader.exchanges(in: vhost)
             exchangesByVhost[vhost] = Dictionary(exchanges.map { ($0.id, $0) }) { $1 }
         case .consumers(let vhost):
             do throws(EndpointError) {
-                let consumers = try await endpoint.consumers(vhost: vhost)
+                let consumers = try await reader.consumers(in: vhost)
                 // The consumers in the metrics have no connection, so they do not show what closing one would do.
                 let areFromMetrics = consumers.contains { $0.channelDetails?.isUntraceable == true }
                 consumersByVhost[vhost] = .some(areFromMetrics ? nil : consumers)
@@ -390,18 +338,14 @@ struct TopologyExcerpt: Sendable {
                 // RabbitMQ refuses to list consumers while its statistics are switched off.
                 consumersByVhost[vhost] = .some(nil)
             }
-        case .policies(let vhost): policiesByVhost[vhost] = try await endpoint.allPolicies(vhost: vhost)
+        case .policies(let vhost): policiesByVhost[vhost] = try await reader.policies(in: vhost)
         }
     }
 
     /// Reads one queue without its statistics, or records that it does not exist.
     private mutating func requestSettings(of id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) {
-        do throws(EndpointError) {
-            let queue = try await endpoint.listedQueue(id, withStatistics: false)
-            singleQueues[id] = try await addingPolicies(to: [queue], in: id.vhost, at: endpoint).first
-        } catch .notFound {
-            singleQueues[id] = .some(nil)
-        }
+        let found = [try await endpoint.reader.existingQueue(id, with: .counts)].compactMap { $0 }
+        singleQueues[id] = .some(try await addingPolicies(to: found, in: id.vhost, at: endpoint).first)
     }
 
     /// Reads one queue with its statistics, and then corrects its message counts from a more recent list.
@@ -409,30 +353,22 @@ struct TopologyExcerpt: Sendable {
         measuredQueues[id] = .some(try await (counts ?? PlanSource(endpoint)).queues([id]).first)
     }
 
-    /// Reads every queue of a vhost with its statistics, and then corrects their message counts from a more recent
-    /// list.
+    /// Reads every queue of a vhost with its statistics and its latest counts.
     private mutating func requestAllStatistics(in vhost: String, at endpoint: any Inspecting)
         async throws(EndpointError)
     {
-        for queue in try await endpoint.everyQueue(vhost: vhost, withStatistics: true) {
-            measuredQueues[queue.id] = queue
-        }
-        updateCounts(from: try await endpoint.everyQueue(vhost: vhost, withStatistics: false))
+        for queue in try await PlanSource(endpoint).queues(inVhost: vhost) { measuredQueues[queue.id] = queue }
         vhostsWithAllStatistics.insert(vhost)
     }
 
     /// Reads every binding of a vhost, and indexes the bindings by their source and by their destination.
     private mutating func requestAllBindings(in vhost: String, at endpoint: any Inspecting) async throws(EndpointError)
     {
-        let all = try await endpoint.bindings(.all(vhost: vhost))
+        let all = try await endpoint.reader.bindings(.all(vhost: vhost))
         bindingsByScope.merge(Dictionary(grouping: all) { .fromExchange($0.sourceID) }) { $1 }
         bindingsByScope.merge(Dictionary(grouping: all, by: \.destinationScope)) { $1 }
         bindingsByScope[.all(vhost: vhost)] = all
         vhostsWithAllBindings.insert(vhost)
-    }
-
-    private mutating func updateCounts(from currentQueues: [QueueInfo]) {
-        for queue in currentQueues { measuredQueues[queue.id]??.updateCounts(from: queue) }
     }
 
     /// Returns the queues with `effectivePolicyDefinition` filled in from the vhost's policies, because RabbitMQ 3.10

@@ -164,7 +164,7 @@ extension QueueFacts {
     fileprivate var obstacle: BalanceSheet.Obstacle? {
         if !facts.hasCounters { return .noStatistics }
         if !isServing { return .nodeChange }
-        return record.type != .stream && isCounted ? nil : .otherConsumers
+        return isCounted ? nil : .otherConsumers
     }
 
     /// Whether messages are proven to leave it without an ack. One burst in its backlog can hide a trickle of them in

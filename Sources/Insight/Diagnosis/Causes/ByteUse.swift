@@ -119,10 +119,10 @@ struct ByteUse: Sendable {
 
     /// The open transactions on a node, each with an estimate of the bytes of its uncommitted messages.
     private static func transactions(on node: String, _ facts: Facts) -> [Candidate] {
-        facts.observed.uncommitted.keys.sorted().compactMap { name in
-            guard let channel = facts.observed.channels[name], channel.info.node == node,
+        facts.observed.clients.uncommitted.keys.sorted().compactMap { name in
+            guard let channel = facts.observed.clients.channels[name], channel.info.node == node,
                 let client = facts.client(of: channel.info),
-                let receivedBytes = facts.observed.connections[client.connection]?.info.received?.value
+                let receivedBytes = facts.observed.clients.connections[client.connection]?.info.received?.value
             else { return nil }
             let uncommittedCount = channel.info.messagesUncommitted.asCount
             // Estimate which share of the connection's received bytes belongs to uncommitted messages. RabbitMQ counts
@@ -140,11 +140,12 @@ struct ByteUse: Sendable {
         facts.queues.flatMap { queue in
             (queue.record.consumers ?? []).filter { $0.ackRequired == false }.compactMap { consumer -> Candidate? in
                 guard let client = facts.client(of: consumer.channelDetails, in: queue.id.vhost),
-                    let connection = facts.observed.connections[client.connection]?.info, connection.node == node
+                    let connection = facts.observed.clients.connections[client.connection]?.info,
+                    connection.node == node
                 else { return nil }
                 let isSocketFull = (connection.sendPending ?? 0) > 0
                 guard isSocketFull, let channelName = consumer.channelDetails?.name,
-                    let deliveryCount = facts.observed.channels[channelName]?.history.last?.delivered
+                    let deliveryCount = facts.observed.clients.channels[channelName]?.history.last?.delivered
                 else { return nil }
                 // Whatever has been delivered but not yet sent over the socket is still in the node's memory.
                 let deliveredBytes = Double(deliveryCount) * meanSizeByVhost[queue.id.vhost.exact, default: 0]
@@ -303,7 +304,7 @@ extension Facts {
     /// the number of messages that they have published.
     fileprivate var meanMessageSizes: [ExactName: Double] {
         var receivedBytes: [ExactName: Double] = [:]
-        for connection in observed.connections.values.map(\.info) {
+        for connection in observed.clients.connections.values.map(\.info) {
             guard let vhost = connection.vhost else { continue }
             receivedBytes[vhost.exact, default: 0] += Double((connection.received?.value).asCount)
         }

@@ -4,7 +4,9 @@ import WarrenTopology
 extension Facts {
     /// The running shovels and federation links, sorted by their IDs.
     var connectedForwarders: [Forwarder] {
-        let all = observed.shovels.values.map(\.forwarder) + observed.federationLinks.values.map { Forwarder($0.info) }
+        let all =
+            observed.forwarding.shovels.values.map(\.forwarder)
+            + observed.forwarding.federationLinks.values.map { Forwarder($0.info) }
         return all.filter { $0.isConnected == true }.sorted { $0.id < $1.id }
     }
 

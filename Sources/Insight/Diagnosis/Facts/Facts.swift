@@ -138,7 +138,7 @@ final class Facts {
     private func isJudged(_ id: QueueID, _ record: QueueRecord) -> Bool {
         let isWarrensOwn = id.name.hasPrefix("warren.")
         let areSettingsKnown = record.rules != nil
-        guard record.type != .stream, !isWarrensOwn, !id.belongsToDelayedExchange, areSettingsKnown else {
+        guard record.type != .stream, !isWarrensOwn, !id.isInternalDelayQueue, areSettingsKnown else {
             return false
         }
         // Until the routing is known, a queue without consumers cannot be told from a dead-letter or delay queue.
@@ -159,7 +159,7 @@ final class Facts {
         has(.exchanges) && has(.bindings)
         ? RoutingTable(
             queues: observed.queues.ids, exchanges: observed.exchanges.values.map(\.info),
-            bindings: observed.bindings,
+            bindings: observed.bindings.all,
             policies: PolicyIndex(observed.policies, on: observed.capabilities)) : nil
 
     /// For each queue, the queues that dead-letter into it.
@@ -190,7 +190,7 @@ final class Facts {
     lazy var silences = Silence.all(self)
 
     /// For each virtual host, the exchanges whose names show that a known task framework uses it.
-    lazy var frameworkExchanges: [ExactName: [Observations.Tracked<ExchangeInfo>]] = Dictionary(
+    lazy var frameworkExchanges: [ExactName: [Tracked<ExchangeInfo>]] = Dictionary(
         grouping: observed.exchanges.values.filter {
             Purpose.retryExchange.matches($0.info.name) || Purpose.resultsMarker.matches($0.info.name)
         }, by: \.info.vhost.exact)
@@ -204,21 +204,21 @@ final class Facts {
     lazy var clientQuestions = DetailRequest.aboutClients(self) + DetailRequest.nodeCountersQuestions(self)
 
     /// Sorted by name.
-    func channels(in vhost: String) -> [Observations.Tracked<ChannelInfo>] {
+    func channels(in vhost: String) -> [Tracked<ChannelInfo>] {
         if let channels = channelsByVhost[vhost.exact] { return channels }
-        let channels = (channelNamesByVhost[vhost.exact] ?? []).sorted().compactMap { observed.channels[$0] }
+        let channels = (channelNamesByVhost[vhost.exact] ?? []).sorted().compactMap { observed.clients.channels[$0] }
         channelsByVhost[vhost.exact] = channels
         return channels
     }
 
-    private var channelsByVhost: [ExactName: [Observations.Tracked<ChannelInfo>]] = [:]
+    private var channelsByVhost: [ExactName: [Tracked<ChannelInfo>]] = [:]
 
-    private lazy var channelNamesByVhost = Dictionary(grouping: observed.channels.keys) {
-        observed.channels[$0]?.info.vhost?.exact
+    private lazy var channelNamesByVhost = Dictionary(grouping: observed.clients.channels.keys) {
+        observed.clients.channels[$0]?.info.vhost?.exact
     }
 
     /// For the name of each connection, how many of its channels have a consumer.
-    lazy var consumingChannels: [String?: Int] = observed.channels.values.reduce(into: [:]) { counts, channel in
+    lazy var consumingChannels: [String?: Int] = observed.clients.channels.values.reduce(into: [:]) { counts, channel in
         if (channel.info.consumerCount ?? 0) > 0 { counts[channel.info.connectionName, default: 0] += 1 }
     }
 
@@ -227,7 +227,7 @@ final class Facts {
     /// consumes requests, so drops are taken for replies only if their connection has a consumer.
     lazy var vhostsWithReplies: Set<ExactName> = {
         guard observed.traits.has(.countsRepliesAsDropped) else { return [] }
-        let channels = observed.channels.values
+        let channels = observed.clients.channels.values
         let consumingConnections = Set(channels.filter { ($0.info.consumerCount ?? 0) > 0 }.map(\.info.connectionName))
         let replyingChannels = channels.filter {
             consumingConnections.contains($0.info.connectionName)
@@ -242,7 +242,7 @@ final class Facts {
 
     /// The AMQP 1.0 links that consume each queue.
     lazy var consumingLinks: [QueueID: [(client: Client, history: Timeline<Link>)]] = {
-        let connectionsWithLinks = observed.connections.values.filter { !$0.links.isEmpty }
+        let connectionsWithLinks = observed.clients.connections.values.filter { !$0.links.isEmpty }
         var linksByQueue: [QueueID: [(client: Client, history: Timeline<Link>)]] = [:]
         for connection in connectionsWithLinks.sorted(by: { $0.info.name < $1.info.name }) {
             for history in connection.links.values {
@@ -256,7 +256,7 @@ final class Facts {
     /// The AMQP 1.0 links whose messages may reach each queue.
     lazy var publishingLinks: [QueueID: [(client: Client, history: Timeline<Link>)]] = {
         var linksByQueue: [QueueID: [(client: Client, history: Timeline<Link>)]] = [:]
-        for connection in observed.connections.values {
+        for connection in observed.clients.connections.values {
             guard let vhost = connection.info.vhost else { continue }
             for history in connection.links.values {
                 let queues = UncountedTraffic.inflow(from: history, in: vhost, self)?.queues ?? []
@@ -268,10 +268,12 @@ final class Facts {
 
     /// The vhosts with an AMQP 1.0 connection whose links have not been read yet.
     lazy var vhostsWithUnreadLinks = Set(
-        observed.connections.values.filter { $0.info.hasSessions && $0.askedAt == nil }.compactMap(\.info.vhost?.exact))
+        observed.clients.connections.values.filter { $0.info.hasSessions && $0.askedAt == nil }.compactMap(
+            \.info.vhost?.exact))
 
     /// For each vhost, the nodes that its clients are connected to.
-    lazy var nodesWithClients: [ExactName: Set<String>] = observed.connections.values.reduce(into: [:]) { nodes, each in
+    lazy var nodesWithClients: [ExactName: Set<String>] = observed.clients.connections.values.reduce(into: [:]) {
+        nodes, each in
         if let vhost = each.info.vhost, let node = each.info.node { nodes[vhost.exact, default: []].insert(node) }
     }
 
@@ -279,7 +281,7 @@ final class Facts {
     func client(of details: ChannelDetails?, in vhost: String?) -> Client? {
         guard let details, !details.isUntraceable, let name = details.connectionName ?? details.name else { return nil }
         var client =
-            observed.connections[name]?.client
+            observed.clients.connections[name]?.client
             ?? Client(connection: name, name: details.clientTitle ?? name, vhost: vhost ?? "", user: details.user)
         // Only AMQP 0-9-1 channels have a number. For other protocols, the client is the whole connection.
         client.channel = details.number == nil ? nil : details.name

@@ -1,4 +1,5 @@
 import WarrenManagementModel
+import WarrenTopology
 
 /// How long a queue's or a channel's consumers keep their messages.
 extension Timeline<StatsSample> {
@@ -59,7 +60,7 @@ extension QueueFacts {
         let isChannelCurrent = queueStall == 0 || (consumer.channel?.end ?? 0) >= queueStallBegan
         let channelUnacked = isChannelCurrent || consumer.channel == nil ? consumer.mostHeld : nil
         let isOnlyConsumerOfChannel =
-            consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
+            consumer.info.channelDetails?.name.flatMap { facts.observed.clients.channels[$0]?.info.consumerCount } == 1
         let channelStall =
             (consumer.channel?.stalledFor ?? 0)
             - facts.observed.possibleAge(ofChannel: consumer.info.channelDetails?.name)
@@ -119,7 +120,7 @@ extension QueueFacts {
     private func stompStalls(queueUnchangedFor: Seconds) -> [UncountedStall] {
         let stalls = consumers.compactMap { consumer -> UncountedStall? in
             guard !consumer.info.isCounted, let client = consumer.client, let prefetch = consumer.prefetch,
-                facts.observed.connections[client.connection]?.info.isSTOMP == true
+                facts.observed.clients.connections[client.connection]?.info.isSTOMP == true
             else { return nil }
             return UncountedStall(client: client, held: prefetch, seconds: queueUnchangedFor, isProven: false)
         }
@@ -130,7 +131,8 @@ extension QueueFacts {
     /// For each MQTT consumer, how long the broker has sent it no message, judging by the bytes sent on its connection.
     private func mqttStalls(queueUnchangedFor: Seconds) -> [UncountedStall] {
         consumers.compactMap { consumer in
-            guard let client = consumer.client, let sentBytes = facts.observed.connections[client.connection]?.sent,
+            guard let client = consumer.client,
+                let sentBytes = facts.observed.clients.connections[client.connection]?.sent,
                 sentBytes.last != nil
             else { return nil }
             // Count in units of the smallest message, so that most two-byte ping responses do not look like progress.

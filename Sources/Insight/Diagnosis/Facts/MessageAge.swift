@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// How long the oldest unacknowledged or ready message of a queue has been there, at least.
 ///
@@ -127,7 +128,8 @@ extension QueueFacts {
     /// The same balance for each channel that consumes only this queue, because one worker may be far behind the others.
     fileprivate var ageFromChannels: Seconds? {
         consumers.compactMap { consumer -> Seconds? in
-            guard let name = consumer.info.channelDetails?.name, facts.observed.channels[name]?.info.consumerCount == 1,
+            guard let name = consumer.info.channelDetails?.name,
+                facts.observed.clients.channels[name]?.info.consumerCount == 1,
                 let channel = consumer.channel, let last = channel.last,
                 history.end - channel.end < facts.comparableTime
             else { return nil }

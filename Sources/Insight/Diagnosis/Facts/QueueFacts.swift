@@ -4,21 +4,8 @@ import WarrenTopology
 
 typealias Purpose = FrameworkProfile.Purpose
 
-package enum QueueRole: String, Sendable, Codable {
-    /// Consumers are meant to take its messages.
-    case work
-    /// Messages wait until they expire, and are then dead-lettered to where they are needed.
-    case delay
-    /// Failed messages wait for a person.
-    case deadLetters
-    /// It keeps the most recent events for a monitor, or copies of the messages that a consumed queue also gets.
-    case buffer
-    /// It keeps the messages of an MQTT client that is not connected.
-    case session
-}
-
 /// One queue as the rules see it.
-final class QueueFacts {
+final class QueueFacts: QueueUsage {
     /// A consumer with what is known of its channel.
     struct Consumer {
         @Indirect var info: ConsumerInfo
@@ -32,8 +19,6 @@ final class QueueFacts {
         var prefetch: Int? { info.prefetchCount.flatMap { $0 > 0 ? $0 : nil } }
     }
 
-    /// Dead letters are followed to at most this many queues.
-    private static let maxTargets = 16
     /// Browsing a queue ends with a `basic.get` that finds it empty. So the count of such gets indicates a polling
     /// application only if it has had more than this many different values.
     private static let maxManualPolls = 2
@@ -100,6 +85,10 @@ final class QueueFacts {
         guard record.consumers != nil || !facts.observed.lacksConsumers || !hasConsumers else { return false }
         return record.info?.isOnlyPolled(listedConsumers: record.consumers?.count ?? 0) == true
     }
+    var listedConsumers: [ConsumerInfo]? { record.consumers }
+    var hadConsumers: Bool { record.consumedAt != nil }
+    var wasPublishedTo: Bool { latest.published > 0 }
+    var hasLostUnreadMessages: Bool { latest.unread > 0 }
     /// Whether it ever had a consumer, as far as the broker remembers.
     var wasConsumed: Bool { record.consumedAt != nil || latest.settled > 0 }
 
@@ -110,7 +99,7 @@ final class QueueFacts {
         }
         return acknowledgingConsumers.map { info in
             let client = facts.client(of: info.channelDetails, in: id.vhost)
-            let channelHistory = info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.history }
+            let channelHistory = info.channelDetails?.name.flatMap { facts.observed.clients.channels[$0]?.history }
             return Consumer(info: info, client: client, channel: channelHistory)
         }
     }()
@@ -120,22 +109,20 @@ final class QueueFacts {
         guard let listedConsumers = record.consumers, hasConsumers, facts.has(.connections) else { return .infinity }
         guard facts.observed.seesAllClients, facts.observed.overview?.counterSource == nil else { return .infinity }
         // A local shovel has no connection, so its age is unknown.
-        if facts.observed.shovels.values.contains(where: { $0.mayConsume(id) }) { return .infinity }
+        if facts.observed.forwarding.shovels.values.contains(where: { $0.mayConsume(id) }) { return .infinity }
         // Add the AMQP 1.0 links separately, because the list of consumers does not name their connections.
         let clients =
             listedConsumers.compactMap { facts.client(of: $0.channelDetails, in: id.vhost) }
             + (facts.consumingLinks[id] ?? []).map(\.client)
         // Skip a client that has just disconnected and is no longer among the connections.
-        let connections = clients.compactMap { facts.observed.connections[$0.connection] }
+        let connections = clients.compactMap { facts.observed.clients.connections[$0.connection] }
         return connections.map { facts.age(of: $0.info) ?? .infinity }.max() ?? 0
     }
 
     /// For how long the broker's counters have included all deliveries of the queue; 0 if they miss some, or if that is
     /// not known.
     var countedFor: Seconds {
-        let areConsumersKnown = !hasConsumers || record.consumers?.isEmpty == false || isOnlyPolled
-        guard facts.hasCounters, areConsumersKnown else { return 0 }
-        guard record.consumers?.allSatisfy(\.isCounted) != false else { return 0 }
+        guard facts.hasCounters, areDeliveriesCounted else { return 0 }
         guard let lastUncountedConsumerAt = record.uncountedAt else { return .infinity }
         return max(0, history.end - lastUncountedConsumerAt - facts.lag)
     }
@@ -147,7 +134,7 @@ final class QueueFacts {
     lazy var holdsScheduledTasks =
         Purpose.schedulingQueue.matches(id.name)
         || consumers.contains { consumer in
-            let connection = consumer.client.flatMap { facts.observed.connections[$0.connection] }
+            let connection = consumer.client.flatMap { facts.observed.clients.connections[$0.connection] }
             // The library of another user's client is hidden, but the framework's exchanges are not.
             guard let connection else { return !facts.observed.seesAllClients && sharesVhostWithTaskFramework }
             return connection.info.client.product.map(Purpose.schedulingClient.matches) == true
@@ -166,12 +153,8 @@ final class QueueFacts {
 
     /// What the queue is used for, judged by its consumers, name, settings and routing. The default is a work queue.
     lazy var role: QueueRole = {
-        if hasConsumers { return .work }
-        if QueueInfo(vhost: id.vhost, name: id.name).mqttClient != nil { return .session }
-        if isDelay { return .delay }
-        let isErrorQueue = Purpose.errorQueue.matches(id.name) && !isReadByApplication
-        if isErrorQueue { return .deadLetters }
-        if !failingSources.isEmpty, !isFedByPublishers { return .deadLetters }
+        let evidentRole = evidentRole
+        guard evidentRole == .work, !hasConsumers else { return evidentRole }
         // A queue that rejects publishes when it is full hurts its publishers, so it is not a harmless buffer.
         let dropsOldMessages = rules.limitsLength ? !rules.refusesWhenFull : rules.messageTTL != nil
         guard dropsOldMessages else { return .work }
@@ -187,39 +170,10 @@ final class QueueFacts {
         return isRoutingHidden || awaitsConsumers || hasConsumedSibling ? .buffer : .work
     }()
 
-    /// The queues that send their failed messages here.
-    var failingSources: [QueueFacts] { (facts.deadLetterSources[id] ?? []).filter { !$0.isDelay && $0.id != id } }
-
-    /// Whether clients publish to the queue and it has had consumers. Such a queue is a work queue, even if it gets
-    /// dead letters too.
-    private var isFedByPublishers: Bool { wasConsumed && latest.published > 0 }
-
-    /// Whether an application consumes or polls the queue, and no other queue sends its failed messages here. If so, a
-    /// name that suggests an error queue is a coincidence.
-    private var isReadByApplication: Bool {
-        guard failingSources.isEmpty else { return false }
-        if record.hadApplication { return true }
+    var isReadByApplication: Bool {
         let distinctPollCounts = history.map(\.emptyPolls).rows.count
-        return distinctPollCounts > Self.maxManualPolls
+        return record.hadApplication || distinctPollCounts > Self.maxManualPolls
     }
-
-    /// Whether the queue only delays messages: nobody consumes it, and its messages are meant to expire and be
-    /// dead-lettered.
-    private lazy var isDelay: Bool = {
-        guard rules.deadLetterExchange != nil, !hasConsumers else { return false }
-        // If the name says that this is a delay queue, only a consumer disproves it. Past acknowledgements do not,
-        // because the broker also counts them when someone moves messages out of the queue.
-        if Purpose.delayQueue.matches(id.name) && !Purpose.errorQueue.matches(id.name) {
-            return record.consumedAt == nil
-        }
-        if wasConsumed { return false }
-        let feedsErrorQueue = deadLetterTargets.contains { !$0.hasConsumers && Purpose.errorQueue.matches($0.id.name) }
-        if feedsErrorQueue { return false }
-        // If the queue has no TTL and no length limit, messages that leave it undelivered must have their own
-        // expiration.
-        let messagesExpire = latest.unread > 0 && !rules.limitsLength
-        return rules.messageTTL != nil || messagesExpire || deadLetterTargets.contains(where: \.hasConsumers)
-    }()
 
     /// Whether queues with consumers get the same messages: they share a binding with this queue and have a similar
     /// publish rate.
@@ -261,24 +215,13 @@ final class QueueFacts {
 
     // MARK: Dead letters
 
-    /// The routes of the queue's dead letters; nil if the routes are not known, as for a queue that is newer than the
-    /// list of bindings.
-    private lazy var deadLetterRoutes: [DeadLetterRoute]? = rules.deadLetterExchange.flatMap { exchange in
-        facts.routing?.deadLetterRoutes(of: id, exchange: exchange, key: rules.deadLetterKey, limit: Self.maxTargets)
-    }
+    /// Nil if the routes are not known.
+    private lazy var deadLetterRoutes = facts.routing?.deadLetterRoutes(of: id, rules)
 
     var deadLetterTargets: [QueueFacts] { targetIDs.compactMap(facts.queue) }
+    var deadLetterSources: [QueueFacts] { facts.deadLetterSources[id] ?? [] }
 
-    /// The queues that this queue's dead letters may reach, sorted by name.
-    private lazy var targetIDs: [QueueID] = {
-        let names = (deadLetterRoutes ?? []).map(\.route).flatMap { route -> [ExactName] in
-            // If the route leads back to this queue, the dead-letter exchange also carries ordinary messages, so its
-            // other queues may never get a dead letter. Count only those that are certain to get one.
-            let leadsBackHere = route.queues.contains(id.name.exact)
-            return leadsBackHere ? route.queues.filter(route.certainQueues.contains) : route.queues
-        }
-        return Set(names).sorted().map { QueueID(vhost: id.vhost, name: $0.wrappedValue) }
-    }()
+    private lazy var targetIDs = rules.deadLetterExchange == nil ? [] : deadLetterRoutes?.targets(of: id) ?? []
 
     /// A policy that would give it a dead-letter exchange, if another policy did not outrank it. Only one policy
     /// applies to a queue (RabbitMQ, "Policies").

@@ -27,15 +27,16 @@ extension Facts {
     private var queuesOfShovels: [QueueID]? {
         // A user without the `monitoring` tag can never list the shovels, and has only the traffic to judge by.
         guard has(.shovels) || !observed.seesAllClients else { return nil }
-        guard !observed.shovels.values.contains(where: \.hidesItsTarget) else { return nil }
-        let ends = observed.shovels.values.flatMap { [$0.forwarder.source, $0.forwarder.destination] }
+        guard !observed.forwarding.shovels.values.contains(where: \.hidesItsTarget) else { return nil }
+        let ends = observed.forwarding.shovels.values.flatMap { [$0.forwarder.source, $0.forwarder.destination] }
         // A URI that names a host may still lead to this broker.
         let namedQueues = ends.compactMap { $0?.isQueue == true ? $0?.id : nil }
-        let routedQueues = observed.shovels.values.compactMap(\.forwarder.destination).filter { !$0.isQueue }.flatMap {
-            end -> [QueueID] in
-            let route = routing?.route(from: end.id, keys: end.key.map { [Array($0.utf8)] })
-            return (route?.queues ?? []).map { QueueID(vhost: end.id.vhost, name: $0.wrappedValue) }
-        }
+        let routedQueues = observed.forwarding.shovels.values.compactMap(\.forwarder.destination).filter { !$0.isQueue }
+            .flatMap {
+                end -> [QueueID] in
+                let route = routing?.route(from: end.id, keys: end.key.map { [Array($0.utf8)] })
+                return (route?.queues ?? []).map { QueueID(vhost: end.id.vhost, name: $0.wrappedValue) }
+            }
         return namedQueues + routedQueues
     }
 
@@ -105,7 +106,7 @@ extension QueueFacts {
     /// Whether its type or its name says that it may wait for a long time without a consumer.
     private var isMeantToIdle: Bool {
         let isOfMQTT = QueueInfo(vhost: id.vhost, name: id.name).mqttClient != nil
-        if record.type == .stream || isOfMQTT || id.belongsToDelayedExchange { return true }
+        if record.type == .stream || isOfMQTT || id.isInternalDelayQueue { return true }
         // Frameworks publish their retries and failures themselves, so no setting leads to these queues.
         return [Purpose.errorQueue, .retryQueue, .delayQueue].contains { $0.matches(id.name) }
     }

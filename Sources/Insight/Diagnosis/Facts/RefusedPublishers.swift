@@ -22,7 +22,7 @@ struct RefusedPublishers: Sendable {
                 && unconfirmed.change(over: facts.patience) > channel.info.messagesUnconfirmed ?? 0
         }
         clients = channels.compactMap { facts.client(of: $0.info) }
-        let connections = facts.observed.connections
+        let connections = facts.observed.clients.connections
         let librariesInVhost = connections.values.filter { $0.info.vhost.exact == vhost.exact }.compactMap {
             ClientLibrary($0.info)
         }
@@ -53,7 +53,7 @@ struct RefusedPublishers: Sendable {
 extension Facts {
     /// The libraries of these clients, as far as they are known.
     func libraries(of clients: [Client]) -> [ClientLibrary] {
-        clients.compactMap { observed.connections[$0.connection] }.compactMap { ClientLibrary($0.info) }
+        clients.compactMap { observed.clients.connections[$0.connection] }.compactMap { ClientLibrary($0.info) }
     }
 }
 

@@ -113,6 +113,7 @@ extension Problem {
     /// check`'s JSON and in the file of muted problems.
     package enum Kind: String, Sendable, Codable, CaseIterable {
         case brokerUnreachable = "broker-unreachable"
+        case twoBrokers = "two-brokers"
         case nodeDown = "node-down"
         case partition
         case alarm
@@ -173,6 +174,7 @@ extension Problem {
         var rule: any ProblemRule.Type {
             switch self {
             case .brokerUnreachable: BrokerUnreachable.self
+            case .twoBrokers: TwoBrokers.self
             case .nodeDown: NodeDown.self
             case .partition: Partition.self
             case .alarm: ResourceAlarm.self

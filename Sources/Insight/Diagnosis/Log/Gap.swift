@@ -1,5 +1,6 @@
 import WarrenBasics
 package import WarrenManagementModel
+import WarrenTopology
 
 /// Something that was not checked, so that a problem there would not show.
 ///
@@ -354,8 +355,8 @@ package enum Gap: Hashable, Sendable, Codable {
             (.overview, [observed.overview?.messageStats.publish != nil]),
             (.vhosts, observed.vhosts.values.map { $0.history.last != nil }),
             (.exchanges, observed.exchanges.values.map { $0.info.publishIn != nil }),
-            (.connections, observed.connections.values.map { $0.info.channels != nil || $0.info.sent != nil }),
-            (.channels, observed.channels.values.map(\.info.hasFigures)),
+            (.connections, observed.clients.connections.values.map { $0.info.channels != nil || $0.info.sent != nil }),
+            (.channels, observed.clients.channels.values.map(\.info.hasFigures)),
         ]
         return gaps + listsWithNone(lists).map(Gap.withoutFigures)
     }
@@ -393,7 +394,7 @@ package enum Gap: Hashable, Sendable, Codable {
         // A single object may have none because it is new or has just closed.
         return listsWithNone([
             (.queues, observed.queues.records.values.filter(\.hasPast).map { !$0.lacksSamples }),
-            (.channels, observed.channels.values.filter(\.hasPast).map { !$0.lacksSamples }),
+            (.channels, observed.clients.channels.values.filter(\.hasPast).map { !$0.lacksSamples }),
             (.vhosts, observed.vhosts.values.filter(\.hasPast).map { !$0.lacksSamples }),
         ]).map(Gap.pastUnknown)
     }
@@ -420,7 +421,7 @@ package enum Gap: Hashable, Sendable, Codable {
         let undatedQueues = facts.queues.filter(\.mayExpireBeforeUnknownTime).map(\.id)
         if !undatedQueues.isEmpty { gaps.append(.dueTimesUnknown(undatedQueues)) }
         if !facts.unseenReturns.isEmpty { gaps.append(.returnUnseen(facts.unseenReturns)) }
-        let shovels = observed.shovels.filter(\.value.hidesItsTarget).keys.sorted()
+        let shovels = observed.forwarding.shovels.filter(\.value.hidesItsTarget).keys.sorted()
         if !shovels.isEmpty { gaps.append(.shovelTargetsUnknown(shovels)) }
         if let gap = MissingExchange.gap(facts) { gaps.append(gap) }
         if !facts.vhostsWithReplies.isEmpty {

@@ -28,6 +28,7 @@ extension Problem.Kind {
     fileprivate var headline: String {
         switch self {
         case .brokerUnreachable: "Cannot read the broker"
+        case .twoBrokers: "Two brokers answer"
         case .nodeDown: "A node is unavailable"
         case .partition: "The cluster is split"
         case .alarm: "Publishers are blocked"

@@ -1,5 +1,6 @@
 import WarrenBasics
 package import WarrenManagementModel
+package import WarrenTopology
 
 /// The problems of a broker, and what could not be checked. This is the only place where a problem begins and ends.
 package struct ProblemLog: Sendable, Codable {

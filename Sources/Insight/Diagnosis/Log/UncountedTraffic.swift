@@ -26,7 +26,8 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
     /// The names of the protocols that connected clients use and whose messages RabbitMQ does not count.
     static func protocols(_ facts: Facts) -> [String] {
         let observed = facts.observed
-        return Set(observed.connections.values.compactMap { $0.info.uncountedProtocol(on: observed.traits) }).sorted()
+        return Set(observed.clients.connections.values.compactMap { $0.info.uncountedProtocol(on: observed.traits) })
+            .sorted()
     }
 
     /// The uncounted traffic of each queue that has any: dead letters on every broker, and on RabbitMQ also the
@@ -59,7 +60,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
 
     /// What AMQP 1.0 links publish.
     private static func linkInflows(_ facts: Facts) -> [Inflow] {
-        facts.observed.connections.values.flatMap { connection -> [Inflow] in
+        facts.observed.clients.connections.values.flatMap { connection -> [Inflow] in
             guard let vhost = connection.info.vhost else { return [] }
             return connection.links.values.compactMap { inflow(from: $0, in: vhost, facts) }
         }
@@ -94,14 +95,17 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
     /// publishes. In the others, the balance shows it as a surplus.
     private static func stompInflows(_ facts: Facts) -> [Inflow] {
         let observed = facts.observed
-        guard observed.traits.has(.omitsSTOMP), observed.connections.values.contains(where: \.info.isSTOMP) else {
+        guard observed.traits.has(.omitsSTOMP), observed.clients.connections.values.contains(where: \.info.isSTOMP)
+        else {
             return []
         }
         return [(Array(observed.queues.records.filter { $0.value.latest?.published == 0 }.keys), .unknown)]
     }
 
     private static func localShovelInflows(_ facts: Facts) -> [Inflow] {
-        let localShovels = facts.observed.shovels.values.map(\.forwarder).filter { $0.destinationProtocol == "local" }
+        let localShovels = facts.observed.forwarding.shovels.values.map(\.forwarder).filter {
+            $0.destinationProtocol == "local"
+        }
         return localShovels.map { (facts.targets(of: $0) ?? [], .unknown) }
     }
 
@@ -117,7 +121,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
     }
 
     private static func vhosts(withClients matches: (ConnectionInfo) -> Bool, _ facts: Facts) -> Set<String> {
-        Set(facts.observed.connections.values.map(\.info).filter(matches).compactMap(\.vhost))
+        Set(facts.observed.clients.connections.values.map(\.info).filter(matches).compactMap(\.vhost))
     }
 
     /// The queues that a message to an exchange may reach, and whether it is certain to reach all of them. A nil `key`

@@ -1,6 +1,6 @@
 import WarrenManagementModel
 
-/// Tells whether the cluster that answers is the one that answered before, and whether it still has its data.
+/// Decides which cluster answers: the one that answered before, with or without its data, another one, or two in turns.
 ///
 /// The lists that show this arrive at different times. So any sign of a change only raises a doubt, which is settled
 /// once all of them have been read again.
@@ -14,6 +14,9 @@ struct BrokerIdentity: Sendable {
         var clusterID: String?
         /// When each running node started; empty if the user may not list the nodes.
         var startTimes: [String: Seconds] = [:]
+        /// The earliest start of each node that two readings in a row have agreed on. After a pause, a node first reports
+        /// its old uptime, which suggests a later start.
+        var firmStartTimes: [String: Seconds]?
         var queues: Set<QueueID> = []
         var messages = 0
         var seenAt: Seconds = 0
@@ -62,7 +65,10 @@ struct BrokerIdentity: Sendable {
     private(set) var known = Contents()
     /// The last change of cluster; nil if there was none.
     private(set) var successor: Successor?
+    private(set) var rivalry = Rivalry()
     private var doubt: OpenDoubt?
+    /// The uptimes in the last list of nodes.
+    private var uptimes: [String: Int] = [:]
     private var queuesReadAt, startTimesReadAt, idAskedAt: Seconds?
     /// Whether ``Contents/nodes`` has all members, because the list of nodes has the answering one.
     private var knowsAllNodes = false
@@ -96,6 +102,8 @@ struct BrokerIdentity: Sendable {
         idAskedAt = now
     }
 
+    mutating func record(_ responder: Responder, at now: Seconds) { rivalry.record(responder, at: now) }
+
     /// `lag` is how old an uptime may be.
     mutating func record(_ list: [NodeResources], lag: Seconds, at now: Seconds) {
         var current = known
@@ -103,10 +111,25 @@ struct BrokerIdentity: Sendable {
         for node in list { current.startTimes[node.name] = node.uptime.map { now - Seconds(milliseconds: $0) } }
         let isNews = !known.startTimes.isEmpty && doubt == nil
         let hasRestarted = Self.hasRestarted(current, since: known, lag: lag) == true
-        let mayBeNamesake = current.startShifts(since: known).contains { abs($0) > Self.startTimeError }
+        let mayBeNamesake = current.startShifts(since: known).contains { abs($0) > Self.startTimeError + lag }
         if isNews, hasRestarted || mayBeNamesake { raiseDoubt(at: now) }
+        confirmStartTimes(current.startTimes, by: list, lag: lag)
         known.startTimes = current.startTimes
         startTimesReadAt = now
+    }
+
+    private mutating func confirmStartTimes(_ startTimes: [String: Seconds], by list: [NodeResources], lag: Seconds) {
+        var firm = known.firmStartTimes ?? [:]
+        for node in list {
+            guard let uptime = node.uptime, let earlierUptime = uptimes.updateValue(uptime, forKey: node.name),
+                let start = startTimes[node.name], let earlierStart = known.startTimes[node.name]
+            else { continue }
+            if uptime < earlierUptime { firm[node.name] = nil }
+            if uptime > earlierUptime, abs(start - earlierStart) <= lag {
+                firm[node.name] = min(start, firm[node.name] ?? start)
+            }
+        }
+        known.firmStartTimes = firm
     }
 
     /// Only the overview names the node. So a list of queues counts once the following overview shows whose it was.
@@ -130,7 +153,13 @@ struct BrokerIdentity: Sendable {
 
     /// Settles the doubt if everything that it needs has been read. Call this after every reading.
     mutating func review(_ observed: Observations, at now: Seconds) {
+        rivalry.expire(at: now)
         guard !known.nodes.isEmpty else { return }
+        if rivalry.sharesAddress {
+            // Neither has taken the place of the other.
+            successor = nil
+            return raiseDoubt(at: now)
+        }
         // No other cluster has answered this run before its first list.
         if queuesReadAt == nil { takeQueues(observed, at: now) }
         guard let doubt, queuesReadAt ?? -.infinity > doubt.since else { return }
@@ -209,7 +238,10 @@ struct BrokerIdentity: Sendable {
         }
         // A namesake was already running while the predecessor answered. The uptime of a suspended machine falls
         // behind too, so a later start alone proves nothing.
-        return known.startShifts(since: predecessor).contains { (lacksQueues ? abs($0) : -$0) > Self.startTimeError }
+        let error = Self.startTimeError + observed.lag
+        if lacksQueues { return known.startShifts(since: predecessor).contains { abs($0) > error } }
+        let firmStartTimes = predecessor.firmStartTimes ?? predecessor.startTimes
+        return known.startTimes.contains { node, start in start < (firmStartTimes[node] ?? -.infinity) - error }
     }
 
     /// Whether all running nodes have started since the earlier cluster last answered; nil without their uptimes.
@@ -227,6 +259,7 @@ extension BrokerIdentity.Contents {
         var contents = self
         contents.seenAt += offset
         contents.startTimes = startTimes.mapValues { $0 + offset }
+        contents.firmStartTimes = firmStartTimes?.mapValues { $0 + offset }
         return contents
     }
 }

@@ -155,9 +155,9 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// that its age is unknown.
     private static func channelQuestions(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
-        let waitingChannels = observed.channels.filter { name, channel in
-            channel.info.messagesUnacknowledged.asCount > 0 || observed.unconfirmed[name] != nil
-                || observed.uncommitted[name] != nil
+        let waitingChannels = observed.clients.channels.filter { name, channel in
+            channel.info.messagesUnacknowledged.asCount > 0 || observed.clients.unconfirmed[name] != nil
+                || observed.clients.uncommitted[name] != nil
         }
         return waitingChannels.keys.sorted().compactMap { name in
             let history = waitingChannels[name]?.history ?? Timeline()
@@ -306,7 +306,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let channelsInDoubt =
             stalledChannels(facts) + Hoard.channelsInDoubt(facts) + facts.silences.flatMap(\.channelsInDoubt)
         return Set(channelsInDoubt).filter { name in
-            guard let channel = facts.observed.channels[name] else { return false }
+            guard let channel = facts.observed.clients.channels[name] else { return false }
             let isWatchedLongEnough = channel.history.span >= facts.periods.long
             return !channel.hasPast && !isWatchedLongEnough
         }.sorted().map(DetailRequest.channelPast)
@@ -315,7 +315,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// The channels that hold messages and have acknowledged none since they were first listed. Channels whose past is
     /// already known are left out.
     private static func stalledChannels(_ facts: Facts) -> [String] {
-        facts.observed.channels.compactMap { name, channel in
+        facts.observed.clients.channels.compactMap { name, channel in
             let history = channel.history
             let isWatchedLongEnough = history.span >= facts.periods.long
             guard !channel.hasPast, !isWatchedLongEnough else { return nil }
@@ -377,10 +377,11 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         // Longer than this, and two readings could not be compared.
         let longestPause = min(facts.periods.trend, Timeline<Int>.maxGap) - facts.periods.recent
         let quietPause = rise >= minRiseInOpenings ? facts.periods.recent : max(longestPause, facts.periods.recent)
-        let users = Set(observed.connections.values.compactMap(\.info.user?.exact)).union(observed.turnover.keys)
+        let users = Set(observed.clients.connections.values.compactMap(\.info.user?.exact)).union(
+            observed.clients.turnover.keys)
         return users.sorted().map { user in
             let request = DetailRequest.userConnections(user.wrappedValue)
-            guard let turnover = observed.turnover[user] else { return ClientQuestion(request: request) }
+            guard let turnover = observed.clients.turnover[user] else { return ClientQuestion(request: request) }
             let sinceShortLivedConnection = facts.now - (turnover.visits.last?.seenAt ?? -.infinity)
             let isActive = turnover.hasNewcomer || sinceShortLivedConnection < facts.patience
             let hasChurnProblem = facts.isOpen(.connectionChurn, BrokerObject(.user, user.wrappedValue))
@@ -396,7 +397,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// Repeated requests for the links of each AMQP 1.0 connection. Only the first request for a connection is urgent.
     private static func linkQuestions(_ facts: Facts) -> [ClientQuestion] {
         guard facts.observed.traits.has(.sessions) else { return [] }
-        let connections = facts.observed.connections.values.filter(\.info.hasSessions)
+        let connections = facts.observed.clients.connections.values.filter(\.info.hasSessions)
         return connections.sorted { $0.info.name < $1.info.name }.map { connection in
             ClientQuestion(
                 request: .links(connection: connection.info.name), isUrgent: connection.askedAt == nil,

@@ -224,8 +224,3 @@ struct QueueRecord: Sendable {
         if count == 0 { unconsumedAt = now }
     }
 }
-
-extension ConsumerInfo {
-    /// Whether it is on a channel of AMQP 0-9-1. RabbitMQ counts no other deliveries.
-    var isCounted: Bool { channelDetails?.number != nil }
-}

@@ -13,6 +13,8 @@ package enum Reading: Sendable, Codable {
     case alarms([NodeReport])
     /// The broker's own verdict on its nodes. A broker that is not asked for it has no such reading.
     case health(HealthChecks)
+    /// Who has given the latest list of nodes, if that may be another cluster than before.
+    case responder(Responder)
     case overview(Overview)
     case vhosts([VhostInfo])
     /// All queues with their statistics.
@@ -87,7 +89,7 @@ package enum Reading: Sendable, Codable {
         case .streamPublishers: .streamPublishers
         case .logins: .logins
         case .certificates: .certificates
-        case .health: nil
+        case .health, .responder: nil
         case .broker, .contact, .failed, .queue, .channel, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
             .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .rationed, .detailFailed,
             .nodeCounters, .clusterID, .intervention:
@@ -128,9 +130,10 @@ package struct BrokerProfile: Hashable, Sendable, Codable {
     /// Whether the alarms need a request of their own, because listing the nodes requires the `monitoring` tag.
     package var usesAlarmCheck: Bool { !seesAllClients && capabilities.has(.alarmCheck) }
 
-    /// The product and its version, without anything that was learned from the endpoint.
+    /// The product, its version and the interval of its statistics.
     package var capabilities: EndpointCapabilities {
-        EndpointCapabilities(product: .init(name: product), version: version)
+        EndpointCapabilities(
+            product: .init(name: product), version: version, statisticsInterval: .seconds(statisticsInterval))
     }
 }
 

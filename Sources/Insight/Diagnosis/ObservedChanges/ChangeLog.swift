@@ -229,7 +229,7 @@ struct ChangeLog: Sendable {
 
     private mutating func compareBindings(_ facts: Facts) {
         let differences = definitions.bindings.update(readAt: facts.observed.readAt[.bindings]) {
-            facts.observed.bindings.map { ($0, true) }
+            facts.observed.bindings.all.map { ($0, true) }
         }
         for difference in differences {
             let binding = difference.key

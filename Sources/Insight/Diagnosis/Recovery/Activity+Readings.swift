@@ -59,7 +59,7 @@ extension Activity {
     /// that must be restarted.
     private mutating func remember(_ current: [Client], _ facts: Facts) {
         let lasting = current.filter { client in
-            let age = facts.observed.connections[client.connection].flatMap { facts.age(of: $0.info) }
+            let age = facts.observed.clients.connections[client.connection].flatMap { facts.age(of: $0.info) }
             return age ?? .infinity >= facts.patience
         }
         guard clients.isEmpty || !lasting.isEmpty else { return }
@@ -90,7 +90,7 @@ extension QueueFacts {
     /// The connections that read it with the stream protocol.
     fileprivate var readerConnections: [ChannelDetails] {
         guard record.type == .stream, facts.has(.streamReaders) else { return [] }
-        return facts.observed.streamReaders.values.filter { $0.info.queue == id }.compactMap(\.info.connection)
+        return facts.observed.streams.readers.values.filter { $0.info.queue == id }.compactMap(\.info.connection)
     }
 
     /// The node that stores or leads it, if that is known.

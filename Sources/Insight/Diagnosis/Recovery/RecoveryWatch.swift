@@ -220,7 +220,7 @@ struct RecoveryWatch: Sendable {
             $0.value.activities[.traffic] != nil && (isListNew || $0.value.bindings == nil)
         }
         guard !queues.isEmpty else { return }
-        let boundQueues = facts.observed.bindings.lazy.filter { $0.destinationType == .queue }.map(\.destinationID)
+        let boundQueues = facts.observed.bindings.all.lazy.filter { $0.destinationType == .queue }.map(\.destinationID)
         let counts = Dictionary(boundQueues.map { ($0, 1) }, uniquingKeysWith: +)
         let unbinding = disruption(.unbinding, seenIn: .bindings, facts)
         for (id, known) in queues {
@@ -237,9 +237,9 @@ struct RecoveryWatch: Sendable {
         case .deletedQueue(let id):
             memory.queues[id]?.disrupt(by: Disruption(event: .deletion, began: began, ended: now))
         case .closedConnection(let name):
-            let connection = observed.connections[name]?.info
+            let connection = observed.clients.connections[name]?.info
             let close = Disruption(event: .closedConnection(connection?.title ?? name), began: began, ended: now)
-            let hasPublished = observed.channels.values.contains {
+            let hasPublished = observed.clients.channels.values.contains {
                 $0.info.connectionName == name && ($0.history.last?.published ?? 0) > 0
             }
             for id in memory.queues.keys {

@@ -14,7 +14,7 @@ struct FederationDown: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         func downtime(_ runHistory: Timeline<Bool>) -> Seconds { runHistory.duration { isRunning in !isRunning } }
         // A link counts as down once that has lasted as long as the broker's figures may lag.
-        let downLinks = facts.observed.federationLinks.values.filter { downtime($0.ran) >= facts.lag }
+        let downLinks = facts.observed.forwarding.federationLinks.values.filter { downtime($0.ran) >= facts.lag }
         let linksByUpstream = Dictionary(grouping: downLinks) {
             BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost)
         }
@@ -34,7 +34,7 @@ struct FederationDown: ProblemRule {
 
     /// The upstreams with a link that is not running. The link may just be starting, so another reading must decide.
     static func doubts(in facts: Facts) -> [Doubt] {
-        let stoppedLinks = facts.observed.federationLinks.values.filter { $0.ran.last == false }
+        let stoppedLinks = facts.observed.forwarding.federationLinks.values.filter { $0.ran.last == false }
         return stoppedLinks.map {
             Doubt(subject: BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost), lists: needs)
         }

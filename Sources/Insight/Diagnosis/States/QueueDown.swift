@@ -8,15 +8,18 @@ struct QueueDown: ProblemRule {
     static let explains: Set<Problem.Kind> = [.noConsumer, .stuckConsumer, .workWaits, .silentPublisher]
 
     let state: String
+    let pausedReason: String?
     let nodes: [String]
     let hasDownNode: Bool
     /// Its nodes on the small side of a partition, if they are its majority.
     let smallSide: [String]?
 
     /// On LavinMQ, an operator can pause the deliveries of a queue.
-    private var isPaused: Bool { state == "paused" }
+    private var isPaused: Bool { state == "paused" && !hasStoreError }
+    /// LavinMQ pauses a queue by itself if it cannot read or write its files for the moment.
+    private var hasStoreError: Bool { state == "paused" && pausedReason == "store_error" }
     /// Whether the queue has failed by itself, while its node is running.
-    private var hasFailed: Bool { !hasDownNode && ["stopped", "crashed", "closed"].contains(state) }
+    private var hasFailed: Bool { !hasDownNode && ["stopped", "crashed", "closed", "failed"].contains(state) }
 
     static func find(in facts: Facts) -> [Detection] {
         let downNodes = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
@@ -43,7 +46,8 @@ struct QueueDown: ProblemRule {
             let downMembers = nodes.filter(downNodes.contains).map { BrokerObject(.node, $0) }
             let cutOffMembers = nodes.filter(cutOffNodes.contains)
             let cause = Self(
-                state: queue.state ?? "", nodes: nodes, hasDownNode: !downMembers.isEmpty,
+                state: queue.state ?? "", pausedReason: queue.pausedReason, nodes: nodes,
+                hasDownNode: !downMembers.isEmpty,
                 smallSide: Quorum(of: nodes.count).isMet(by: cutOffMembers.count) ? cutOffMembers : nil)
             return cause.detection(
                 cause.isPaused ? .warning : .critical, .queue(queue.id), with: downMembers, lasted: 0)
@@ -62,6 +66,8 @@ struct QueueDown: ProblemRule {
     }
 
     var summary: String {
+        if hasStoreError { return "paused after an error of its message store" }
+        if state == "failed" { return "failed: its messages cannot be read" }
         if isPaused { return "paused: it accepts messages, but delivers none" }
         if let smallSide { return "cut off: reachable only on the side of \(smallSide.listed)" }
         // The members of a queue in a minority may well be running, as during a partition and just after it.
@@ -78,6 +84,8 @@ struct QueueDown: ProblemRule {
         ["The broker reports the state \"\(state)\"." + (nodes.isEmpty ? "" : " The queue is on \(nodes.listed).")]
     }
     var outlook: String? {
+        if hasStoreError { return "It delivers nothing until it is resumed." }
+        if state == "failed" { return "It delivers nothing, and refuses every publish." }
         if isPaused { return "Its backlog grows until it is resumed." }
         if smallSide != nil {
             return "Clients on that side may still use it. No other node has its new messages, so keep that data."
@@ -87,6 +95,10 @@ struct QueueDown: ProblemRule {
             "Nothing can be published to it or consumed from it until its node, or a majority of its members, is back."
     }
     var remedies: [Remedy] {
+        if hasStoreError {
+            return [Remedy("Fix the cause that the broker's log names, such as a full disk, and resume it.")]
+        }
+        if state == "failed" { return [Remedy("Fail over to a node with a good copy, or delete the queue.")] }
         if isPaused { return [Remedy("Resume it on the broker's management page, or with lavinmqctl resume_queue.")] }
         if smallSide != nil { return [Remedy("Repair the network between the nodes.")] }
         return [Remedy(hasFailed ? "Find the cause in the broker's log." : "Bring its nodes back.")]

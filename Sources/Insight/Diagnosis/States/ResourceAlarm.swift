@@ -28,7 +28,7 @@ struct ResourceAlarm: ProblemRule {
             // The health check knows of an alarm up to 12 s before the list of nodes does.
             let alarms = facts.observed.health.alarms[node.name] ?? node.alarms ?? []
             guard !alarms.isEmpty, node.state.isServing else { return nil }
-            let blocked = facts.observed.connections.values.map(\.info).filter { $0.state == "blocked" }
+            let blocked = facts.observed.clients.connections.values.map(\.info).filter { $0.state == "blocked" }
             let remedies = alarms.map { ByteUse.limitRemedy(for: $0 == "memory" ? .memory : .disk, facts) }
             return Self(
                 resources: alarms, blocked: blocked.map(\.title).sorted(), remedies: remedies,

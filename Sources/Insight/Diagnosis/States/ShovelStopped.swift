@@ -18,7 +18,7 @@ struct ShovelStopped: ProblemRule {
     let pending: Int?
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.shovels.values.compactMap { record in
+        facts.observed.forwarding.shovels.values.compactMap { record in
             let shovel = record.info
             // A shovel that cannot connect keeps alternating between starting and terminating. So measure the time for
             // which it has not been running, whatever its state.

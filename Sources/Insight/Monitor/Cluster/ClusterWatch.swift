@@ -335,7 +335,7 @@ struct ClusterWatch: Sendable {
     ) {
         let askedAt = nodeWatch.finish(question, answer, at: now)
         switch answer {
-        case .site(let nodeBehindEndpoint, _): identify(nodeBehindEndpoint, at: question.endpoint)
+        case .site(let nodeBehindEndpoint, _, _): identify(nodeBehindEndpoint, at: question.endpoint)
         case .identity(let broker): identity = broker
         case .health(let checks):
             healthWatch.receive(
@@ -346,6 +346,9 @@ struct ClusterWatch: Sendable {
                 record(.heartbeat(heartbeat), by: node, during: askedAt...now, &state)
             }
         case .nodes(let nodes):
+            noteResponder(listing: nodes, at: question.endpoint, &state, at: now)
+            // The list of another cluster says nothing about this one.
+            if isOfAnotherCluster(nodes, than: observer.cluster.nodes.map(\.name)) { return }
             let missedNodes = nodes.filter { $0.running == false }.map(\.name)
             let answeringNode = nodeThatAnswered(at: question.endpoint, reportingUnreachable: missedNodes)
             record(NodeSignal.Answer(nodes), by: answeringNode, during: askedAt...now, &state)
@@ -383,9 +386,8 @@ struct ClusterWatch: Sendable {
     private mutating func store(
         _ nodes: [NodeInfo], askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
     ) {
-        let knownNames = Set((state.nodes.value ?? []).map(\.name))
-        if !knownNames.isEmpty, !nodes.isEmpty, knownNames.isDisjoint(with: nodes.map(\.name)) {
-            // These nodes belong to another cluster.
+        noteResponder(listing: nodes, at: contact.endpoint, &state, at: now)
+        if isOfAnotherCluster(nodes, than: state.nodes.value?.map(\.name) ?? observer.cluster.nodes.map(\.name)) {
             forgetCluster(&state)
             advance(to: now, state)
         }
@@ -400,6 +402,21 @@ struct ClusterWatch: Sendable {
         let areReleasesKnown = !previousReleases.isEmpty && !state.releases.isEmpty
         if areReleasesKnown, previousReleases != state.releases { hasSeenUpgrade = true }
         state.history.record(nodes: nodes, at: now)
+    }
+
+    private func isOfAnotherCluster(_ nodes: [NodeInfo], than knownNames: [String]) -> Bool {
+        Responder(nodes: nodes.map(\.name)).isAnotherCluster(than: Responder(nodes: knownNames))
+    }
+
+    /// Notes who has given a list of nodes, from which the diagnosis decides whether two clusters answer.
+    private func noteResponder(
+        listing nodes: [NodeInfo], at endpoint: Int, _ state: inout MonitorState, at now: Duration
+    ) {
+        guard state.capabilities?.listsAllNodes == true, state.endpoints.indices.contains(endpoint) else { return }
+        var responder = Responder(nodes, at: now / .seconds(1))
+        responder.address = state.endpoints[endpoint]
+        responder.clusterID = nodeWatch.clusterID(at: endpoint)
+        if state.responder.map(responder.tellsMore(than:)) ?? true { state.responder = responder }
     }
 
     /// Merges a timeline that the broker has recorded into the cluster log, and updates the watch list from it.

@@ -7,11 +7,6 @@ struct DeadLetterInflow: Sendable {
     private static let minPause = 120.0
     /// From this share of its limit in bytes, a queue counts as full.
     private static let fullShare = 0.9
-    /// The dead letters of one routing key are followed to at most this many queues.
-    private static let maxTargets = 64
-    /// The most queues whose samples are requested at once.
-    private static let queuesPerRequest = 40
-
     let target: QueueID
     /// The queues that do not keep their dead letters until they have arrived.
     let sources: [QueueID]
@@ -20,15 +15,13 @@ struct DeadLetterInflow: Sendable {
 
     /// The inflows of those `targets` that have any. `queues` are all queues, with their statistics.
     static func read(
-        into targets: [QueueInfo], among queues: [QueueInfo], routing: RoutingTable, at endpoint: any Inspecting
+        into targets: [QueueInfo], among queues: [QueueInfo], in view: BrokerView, at endpoint: any Inspecting
     ) async throws(EndpointError) -> [DeadLetterInflow] {
-        let broker = try await endpoint.capabilities()
+        let broker = view.broker
         var sourcesByTarget: [QueueID: [QueueID]] = [:]
         for queue in queues {
-            let rules = QueueRules(queue, on: broker.traits)
-            guard let exchange = rules.deadLetterExchange, !rules.keepsDeadLetters else { continue }
-            let routes = routing.deadLetterRoutes(
-                of: queue.id, exchange: exchange, key: rules.deadLetterKey, limit: maxTargets)
+            guard let source = view[queue.id], !source.rules.keepsDeadLetters else { continue }
+            let routes = source.deadLetterRoutes
             let mayReachAnyQueue = routes.contains { $0.queues == nil }
             let reached =
                 mayReachAnyQueue
@@ -37,8 +30,7 @@ struct DeadLetterInflow: Sendable {
             for id in Set(reached) { sourcesByTarget[id, default: []].append(queue.id) }
         }
         let fedTargets = targets.filter { sourcesByTarget[$0.id] != nil }
-        let keepsSamples = broker.has(.keptCounters) && broker.keepsHistory
-        let pasts = keepsSamples ? try await pasts(of: fedTargets.map(\.id), at: endpoint) : [:]
+        let pasts = try await endpoint.reader.samples(of: fedTargets.map(\.id)).mapValues(\.past)
         let countsDeadLetters = !broker.has(.omitsArrivingDeadLetters)
         return fedTargets.map { target in
             let isFlowing =
@@ -47,18 +39,6 @@ struct DeadLetterInflow: Sendable {
                 : pasts[target.id].flatMap { showsArrivals($0, in: target, on: broker.traits) }
             return DeadLetterInflow(target: target.id, sources: sourcesByTarget[target.id] ?? [], isFlowing: isFlowing)
         }
-    }
-
-    private static func pasts(of ids: [QueueID], at endpoint: any Inspecting) async throws(EndpointError)
-        -> [QueueID: KeptCounters]
-    {
-        guard let samples = endpoint as? any Surveying else { return [:] }
-        var pasts: [QueueID: KeptCounters] = [:]
-        for start in stride(from: 0, to: ids.count, by: queuesPerRequest) {
-            let batch = Array(ids.dropFirst(start).prefix(queuesPerRequest))
-            for (queue, past) in try await samples.queuesWithPast(batch) { pasts[queue.id] = past }
-        }
-        return pasts
     }
 
     /// Whether a queue keeps getting messages that no publisher has sent; nil if its samples cannot show that.

@@ -41,10 +41,12 @@ struct NodeWatch: Sendable {
         var extra = 0
         var queues: [QueueID] = []
         var nodes: [String] = []
+        /// Whether a question for the site also asks for the ID of its cluster.
+        var asksForClusterID = false
     }
 
     enum Answer: Sendable {
-        case site(node: String?, neighbours: [String])
+        case site(node: String?, neighbours: [String], clusterID: String? = nil)
         case heartbeat(Heartbeat)
         case members([QueueID: [ReplicaStatus]])
         case terms([QueueID: Int])
@@ -102,6 +104,8 @@ struct NodeWatch: Sendable {
     private struct Site: Sendable {
         var node: String?
         var neighbours: [String] = []
+        /// Nil once a question has failed, because another cluster may answer the next.
+        var clusterID: String?
         /// Whether several nodes answer there, as behind a load balancer.
         var isShared = false
         /// The number of consecutive answers that have named `node`.
@@ -168,6 +172,8 @@ struct NodeWatch: Sendable {
         return site.isShared || mayBeBalancer ? nil : site.node
     }
 
+    func clusterID(at endpoint: Int) -> String? { sites[endpoint].clusterID }
+
     /// The number of unanswered questions to an endpoint's management API. Questions to a neighbour or to Prometheus do
     /// not count.
     func openQuestions(to endpoint: Int) -> Int {
@@ -212,8 +218,11 @@ struct NodeWatch: Sendable {
         var slot = slots[Lane(question)] ?? Slot()
         let askedAt = slot.askedAt ?? now
         slot.isOpen = false
+        if case .failed(let error?) = answer, error.isUnanswered { sites[question.endpoint].clusterID = nil }
         switch (question.kind, answer) {
-        case (_, .site(_, let neighbours)): sites[question.endpoint].neighbours = neighbours
+        case (_, .site(_, let neighbours, let clusterID)):
+            sites[question.endpoint].neighbours = neighbours
+            sites[question.endpoint].clusterID = clusterID
         case (.heartbeat(let neighbour?), .heartbeat(let heartbeat)):
             if heartbeat == .answers { reached.insert(neighbour) }
             // A neighbour that has never answered may be behind a firewall, so it is tried only rarely.
@@ -345,7 +354,7 @@ struct NodeWatch: Sendable {
             } else {
                 Self.shortInterval
             }
-        ask(Question(kind: .site, endpoint: endpoint), every: interval, &plan)
+        ask(Question(kind: .site, endpoint: endpoint, asksForClusterID: !hasSingleAddress), every: interval, &plan)
     }
 
     /// How closely the nodes must be watched at the moment.
@@ -471,7 +480,10 @@ extension NodeWatch.Question {
         guard let endpoint = source as? any NodeAsking else { return .failed(nil) }
         do throws(EndpointError) {
             switch kind {
-            case .site: return .site(node: try await source.overview().node, neighbours: endpoint.neighbours)
+            case .site:
+                let node = try await source.overview().node
+                let clusterID = asksForClusterID ? await DetailRequest.clusterID(at: source) : nil
+                return .site(node: node, neighbours: endpoint.neighbours, clusterID: clusterID)
             case .heartbeat(let neighbour): return .heartbeat(await endpoint.heartbeat(of: neighbour))
             case .health: return .health(await endpoint.healthChecks())
             case .identity: return .identity(try await endpoint.identity())

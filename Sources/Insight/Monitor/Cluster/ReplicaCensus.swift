@@ -33,14 +33,14 @@ package struct ReplicaCensus: Sendable {
     /// time.
     private static func read(_ endpoint: any Inspecting, around node: String) async throws(EndpointError) -> Self {
         let user = try await endpoint.capabilities().user
-        let vhosts = try await endpoint.vhosts()
-        var queues = try await endpoint.everyQueue(vhost: nil, withStatistics: true)
+        let vhosts = try await endpoint.reader.vhosts()
+        var queues = try await endpoint.reader.queues(in: nil, with: .statistics)
         func isOnlyOnNode(_ queue: QueueInfo) -> Bool {
             let copies = queue.members ?? [queue.node].compactMap { $0 } + (queue.mirrors ?? [])
             return copies == [node]
         }
         if queues.contains(where: { isOnlyOnNode($0) && $0.messages != 0 && $0.messageBytesPersistent == nil }) {
-            try await addByteCounts(to: &queues, at: endpoint)
+            try await endpoint.reader.addByteCounts(to: &queues, in: nil)
         }
         let replicatedQueues = queues.filter {
             $0.type == .quorum && ($0.members?.count ?? 0) > 1 && $0.members?.contains(node) == true
@@ -60,18 +60,6 @@ package struct ReplicaCensus: Sendable {
         return census
     }
 
-    /// RabbitMQ 4 lists how many bytes are persistent only if it is asked for them.
-    private static func addByteCounts(to queues: inout [QueueInfo], at endpoint: any Inspecting)
-        async throws(EndpointError)
-    {
-        let contents = Dictionary(try await endpoint.queueContents(vhost: nil).map { ($0.id, $0) }) { $1 }
-        for index in queues.indices {
-            guard let content = contents[queues[index].id] else { continue }
-            queues[index].messageBytes = content.messageBytes
-            queues[index].messageBytesPersistent = content.messageBytesPersistent
-        }
-    }
-
     /// Fills in ``inflows`` and ``eventQueues``, and reads the routing only if there can be any.
     private mutating func readRoutes(into targets: [QueueInfo], at endpoint: any Inspecting) async throws(EndpointError)
     {
@@ -80,12 +68,13 @@ package struct ReplicaCensus: Sendable {
         let hasDeadLetters = queues.contains { QueueRules($0, on: broker.traits).deadLetterExchange != nil }
         let mayHaveInflows = hasDeadLetters && !targets.isEmpty
         guard mayHaveInflows || !autoDeleteQueues.isEmpty else { return }
-        let routing = RoutingTable(
-            queues: queues.map(\.id), exchanges: try await endpoint.everyExchange(vhost: nil),
-            bindings: try await endpoint.bindings(.all(vhost: nil)), policies: PolicyIndex([], on: broker))
-        inflows = try await DeadLetterInflow.read(into: targets, among: queues, routing: routing, at: endpoint)
+        let view = BrokerView(
+            on: broker, queues: queues, exchanges: try await endpoint.reader.exchanges(in: nil),
+            bindings: try await endpoint.reader.bindings(.all(vhost: nil)), policies: [])
+        inflows = try await DeadLetterInflow.read(into: targets, among: queues, in: view, at: endpoint)
+
         func getsOnlyEvents(_ id: QueueID) -> Bool {
-            routing.bindingsToQueue[id]?.allSatisfy { FrameworkProfile.Purpose.optionalEvents.matches($0.source) }
+            view.routing.bindingsToQueue[id]?.allSatisfy { FrameworkProfile.Purpose.optionalEvents.matches($0.source) }
                 == true
         }
         eventQueues = Set(autoDeleteQueues.map(\.id).filter(getsOnlyEvents))

@@ -39,6 +39,12 @@ struct Contact: Sendable {
         failures = 0
     }
 
+    /// Takes the interval of the statistics from a list of nodes, if the endpoint has observed it.
+    mutating func observe(_ nodes: [NodeInfo]) {
+        guard let interval = nodes.first?.statisticsInterval, interval != broker?.statisticsInterval else { return }
+        broker?.statisticsInterval = interval
+    }
+
     /// Continues with provisional capabilities, because the first request to the endpoint has stalled.
     mutating func assume(_ broker: EndpointCapabilities) {
         self.broker = broker

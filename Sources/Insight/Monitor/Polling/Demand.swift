@@ -178,7 +178,7 @@ struct Demand: Equatable, Sendable {
     /// statistics, and lists more slowly. The overview, the nodes and the selected queue get the faster pace only while
     /// their own view is open.
     private func paceWhileShown(of resource: Resource, _ broker: Circumstances) -> Pace {
-        let statisticsPace = Pace(interval: max(interval, broker.capabilities.statisticsInterval))
+        let statisticsPace = Pace(interval: max(interval, broker.capabilities.refreshInterval))
         // A small answer is cheap, so this takes only the interval of a list, and not its cost factor.
         let slowPace = Pace(interval: listPace(broker).interval)
         switch resource {
@@ -232,7 +232,7 @@ struct Demand: Equatable, Sendable {
     /// The pace for a list that can be long, and is therefore expensive for a remote broker. `minInterval` does not
     /// apply to the embedded broker.
     private func listPace(_ broker: Circumstances, atMostEvery minInterval: Duration = .zero) -> Pace {
-        let usualInterval = max(interval, broker.capabilities.statisticsInterval)
+        let usualInterval = max(interval, broker.capabilities.refreshInterval)
         guard !broker.capabilities.isEmbedded else { return Pace(interval: usualInterval) }
         return Pace(
             interval: max(usualInterval, minInterval, PollingLimits.minRemoteListInterval),

@@ -227,6 +227,7 @@ struct MonitorCore: Sendable {
         let isPolled = request.need.pace != nil
         switch answer {
         case .capabilities(let broker): contact.connect(to: broker)
+        case .nodes(let nodes): contact.observe(nodes)
         // Single queues reach the cluster watch later, in `reconcileState`, with the time of the oldest request.
         case .queue: queuesAskedAt = min(queuesAskedAt ?? now, request.sentAt)
         // The pace of a polled list depends on whether the broker provides that list, which these answers show.

@@ -4,7 +4,7 @@ package import WarrenManagementModel
 ///
 /// ```swift
 /// let policies = PolledList("policies") { endpoint, vhost throws(EndpointError) in
-///     try await endpoint.allPolicies(vhost: vhost)
+///     try await endpoint.reader.policies(in: vhost)
 /// }
 /// client.send(.show([.list(policies)]))
 /// let listed = state[policies].value

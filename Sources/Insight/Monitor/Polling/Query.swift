@@ -97,7 +97,7 @@ extension Query {
             let overview = try await endpoint.overview()
             return .overview(shouldRecount ? try await overview.recounted(at: endpoint) : overview)
         case .nodes: return .nodes(try await endpoint.nodes())
-        case .vhosts: return .vhosts(try await endpoint.vhosts().sorted { $0.name < $1.name })
+        case .vhosts: return .vhosts(try await endpoint.reader.vhosts().sorted { $0.name < $1.name })
         case .faults:
             guard let injector = endpoint as? any FaultInjecting else {
                 throw .refused("faults", reason: "\(endpoint.address) does not support fault injection")
@@ -112,7 +112,7 @@ extension Query {
         case .queue(let id):
             var queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
             if shouldRecount, queue.type == .quorum {
-                queue.recount(by: try await endpoint.listedQueue(id, withStatistics: false))
+                queue.recount(by: try await endpoint.reader.queue(id, with: .counts))
             }
             return .queue(queue)
         case .exchanges(let vhost): return .exchanges(try await endpoint.exchanges(ListRequest(vhost: vhost)))
@@ -148,7 +148,7 @@ extension Overview {
     fileprivate func recounted(at endpoint: any Inspecting) async throws(EndpointError) -> Self {
         let size = EndpointCapabilities.largestPage
         guard let queueCount = objectTotals.queues, queueCount <= size else { return self }
-        let queues = try await endpoint.queues(QueuePageRequest(pageSize: size, withStatistics: false)).items
+        let queues = try await endpoint.reader.firstQueues(size, in: nil, with: .counts).items
         func sum(_ count: (QueueInfo) -> Int?) -> Int { queues.compactMap(count).reduce(0, &+) }
         var overview = self
         overview.queueTotals.messages?.value = sum(\.messages)

@@ -77,7 +77,7 @@ package struct Wiring: Equatable, Sendable, Codable {
     {
         guard total <= maxConsumers else { return ([], "too many consumers") }
         do throws(EndpointError) {
-            return (try await endpoint.consumers(vhost: vhost), nil)
+            return (try await endpoint.reader.consumers(in: vhost), nil)
         } catch let error where !error.isUnanswered {
             return ([], "consumers not listed")
         }
@@ -97,7 +97,7 @@ package struct Wiring: Equatable, Sendable, Codable {
         _ scope: BindingScope, at endpoint: any Inspecting
     ) async throws(EndpointError) -> [BindingInfo]? {
         do throws(EndpointError) {
-            return try await endpoint.bindings(scope)
+            return try await endpoint.reader.bindings(scope)
         } catch let error where !error.isUnanswered {
             return nil
         }

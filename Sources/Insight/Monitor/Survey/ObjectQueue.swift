@@ -12,8 +12,6 @@ struct ObjectQueue: Sendable {
     /// The estimated cost of one request, in milliseconds of RabbitMQ's processing time. `history` is for reading an
     /// object with its past samples, and `check` is for a recurring check of a client.
     private static let costs = (history: 4.0, check: 1.0)
-    /// The maximum number of queues in one batch request. The history of each is about 26 kB.
-    private static let maxBatchSize = 40
     /// The time that RabbitMQ spends on each queue that it filters out of a list.
     private static let filteringTime = Duration.microseconds(30)
     /// Queues are requested in batches only if the round trip takes at least this long. A batch lacks the consumers,
@@ -97,7 +95,7 @@ struct ObjectQueue: Sendable {
     private mutating func takeNext(minBatchSize: Int?) -> Query? {
         let isQueueNext = waiting.first.flatMap(batchableQueue) != nil
         if let minBatchSize, isQueueNext {
-            let ids = Array(waiting.compactMap(batchableQueue).prefix(Self.maxBatchSize))
+            let ids = BrokerReader.firstBatch(of: waiting.compactMap(batchableQueue))
             if ids.count >= minBatchSize {
                 let batchedRequests = Set(ids.map(DetailRequest.queue))
                 waiting.removeAll(where: batchedRequests.contains)

@@ -7,48 +7,47 @@ package import WarrenManagementModel
 package struct QueueListing: Sendable {
     /// No further samples are requested after this time, so on a large broker some ages stay unknown.
     private static let patience = Duration.seconds(5)
-    /// The samples of this many queues are requested together, and this many requests are sent at once.
-    private static let queuesPerRequest = 40
-    private static let requestsPerRound = 6
     /// The lists that decide what a queue is for, and whether its traffic is counted.
     private static let supportingLists: [Source] = [.nodes, .exchanges, .bindings, .connections]
 
-    private let endpoint: any Inspecting
+    private let reader: BrokerReader
+    private var endpoint: any Inspecting { reader.endpoint }
     private let vhost: String?
 
     /// A state with every queue in the order of `request`, the overview, the vhosts and the diagnosis of the queues.
     /// - Throws: If one of the first three cannot be read.
-    package static func read(_ request: QueuePageRequest, at endpoint: any Inspecting, options: DiagnosisOptions)
+    package static func read(
+        _ request: QueuePageRequest, at endpoint: any Inspecting, options: DiagnosisOptions, noting gaps: ListGaps
+    )
         async throws(EndpointError) -> MonitorState
     {
-        let listing = Self(endpoint: endpoint, vhost: request.vhost)
+        let listing = Self(reader: endpoint.reader.noting(gaps), vhost: request.vhost)
         let broker = try await endpoint.capabilities()
         let overview = try await endpoint.overview()
         let ((queues, pasts), lists, vhosts) = try await concurrently { () throws(EndpointError) in
-            let queues = try await endpoint.everyQueue(vhost: request.vhost, withStatistics: true)
-            return (queues, await listing.pasts(of: queues, on: broker))
+            let queues = try await listing.reader.queues(in: request.vhost, with: .statistics)
+            return (queues, await listing.pasts(of: queues))
         } and: { () throws(EndpointError) in
             await supportingLists.mapAtOnce { await listing.readings(of: $0, on: broker) }.flatMap {
                 (try? $0.get()) ?? []
             }
         } and: { () throws(EndpointError) in
-            try await endpoint.vhosts()
+            try await endpoint.reader.vhosts()
         }
 
         var state = MonitorState(endpoints: [endpoint.address], queues: request)
         state.status = .live
         state.wallClock = Date.now.timeIntervalSince1970
+        // The nodes have shown how often the statistics change.
+        let profile = BrokerProfile(try await endpoint.capabilities())
         state.capabilities = broker
         state.overview.store(overview, at: .zero)
         state.vhosts.store(vhosts, at: .zero)
-        var wholeList = request
-        wholeList.pageSize = max(1, queues.count)
-        state.queues.store(Page(whole: try wholeList.page(of: queues).items), at: .zero)
+        state.queues.store(try request.ordered(queues), at: .zero)
 
         var diagnosis = Diagnosis(patience: options.patience, maxWaits: options.maxWaits, wallClock: state.wallClock)
         let unneeded: [Reading] = [.policies([]), .channels([])]
-        for reading in [.broker(BrokerProfile(broker)), .overview(overview), .queues(queues)] + lists + unneeded + pasts
-        {
+        for reading in [.broker(profile), .overview(overview), .queues(queues)] + lists + unneeded + pasts {
             diagnosis.record(reading, at: 0)
         }
         diagnosis.evaluate(at: 0)
@@ -73,10 +72,10 @@ package struct QueueListing: Sendable {
             return switch source {
             case .nodes where broker.user?.has(.monitoring) == false: .resources([])
             case .nodes: .resources(try await endpoint.nodes().filter { $0.running != false }.map(NodeResources.init))
-            case .exchanges: .exchanges(try await endpoint.everyExchange(vhost: vhost))
-            case .bindings: .bindings(try await endpoint.bindings(.all(vhost: vhost)))
-            case .consumers: .consumers(try await endpoint.consumers(vhost: vhost))
-            default: .connections(try await endpoint.everyConnection(vhost: vhost))
+            case .exchanges: .exchanges(try await reader.exchanges(in: vhost))
+            case .bindings: .bindings(try await reader.bindings(.all(vhost: vhost)))
+            case .consumers: .consumers(try await reader.consumers(in: vhost))
+            default: .connections(try await reader.connections(in: vhost))
             }
         } catch {
             return .failed(source, reason: error.message)
@@ -84,29 +83,11 @@ package struct QueueListing: Sendable {
     }
 
     /// The samples of the queues that hold messages, the fullest first. A queue whose samples do not come has no age.
-    private func pasts(of queues: [QueueInfo], on broker: EndpointCapabilities) async -> [Reading] {
-        guard broker.has(.keptCounters), broker.keepsHistory, let samples = endpoint as? any Surveying else {
-            return []
-        }
+    private func pasts(of queues: [QueueInfo]) async -> [Reading] {
         let holding = queues.filter { $0.messages ?? 0 > 0 && $0.type != .stream }
-        var pending = holding.sorted { $0.messages ?? 0 > $1.messages ?? 0 }.map(\.id)[...]
-        let deadline = ContinuousClock.now + Self.patience
-        var readings: [Reading] = []
-        while !pending.isEmpty, .now < deadline {
-            let ids = Array(pending.prefix(Self.queuesPerRequest * Self.requestsPerRound))
-            pending = pending.dropFirst(ids.count)
-            let batches = stride(from: 0, to: ids.count, by: Self.queuesPerRequest).map {
-                Array(ids[$0...].prefix(Self.queuesPerRequest))
-            }
-            let found = await batches.mapAtOnce { batch throws(EndpointError) in try await samples.queuesWithPast(batch)
-            }
-            .flatMap { (try? $0.get()) ?? [] }
-            // Long names, and namesakes in other vhosts, can crowd a queue out of its batch.
-            let missing = Set(ids).subtracting(found.map(\.queue.id))
-            readings += found.map { .queue($0.queue, past: $0.past) }
-            readings += await answers(to: missing.sorted().map(DetailRequest.queue))
-        }
-        return readings
+        let ids = holding.sorted { $0.messages ?? 0 > $1.messages ?? 0 }.map(\.id)
+        let samples = (try? await reader.samples(of: ids, until: .now + Self.patience)) ?? [:]
+        return ids.compactMap { samples[$0] }.map { .queue($0.queue, past: $0.past) }
     }
 
     private func answers(to requests: [DetailRequest]) async -> [Reading] {

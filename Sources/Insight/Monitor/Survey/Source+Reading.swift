@@ -13,21 +13,21 @@ extension Source {
         case .alarms:
             let nodes = try await (endpoint as? any Surveying)?.alarmedNodes()
             return nodes.map { nodes in .alarms(nodes.map { NodeReport($0, state: .running) }) }
-        case .vhosts: return .vhosts(try await endpoint.vhosts())
+        case .vhosts: return .vhosts(try await endpoint.reader.vhosts())
         case .queues:
             let census = try await (endpoint as? any QueueCounting)?.census(vhost: nil)
             if let census {
                 let entriesSortedByID = CountedQueues(census).counts.entries
                 return .counts(entriesSortedByID)
             }
-            return .counts(try await endpoint.queueCounts())
-        case .settings: return .settings(try await endpoint.queueOutlines())
-        case .policies: return .policies(try await endpoint.allPolicies(vhost: nil))
-        case .exchanges: return .exchanges(try await endpoint.everyExchange(vhost: nil))
-        case .bindings: return .bindings(try await endpoint.bindings(.all(vhost: nil)))
-        case .connections: return .connections(try await endpoint.everyConnection(vhost: nil))
-        case .consumers: return .consumers(try await endpoint.consumers(vhost: nil))
-        case .channels: return .channels(try await endpoint.everyChannel(vhost: nil))
+            return .counts(try await endpoint.reader.noting(ListGaps()).queueCounts())
+        case .settings: return .settings(try await endpoint.reader.noting(ListGaps()).queueOutlines())
+        case .policies: return .policies(try await endpoint.reader.policies(in: nil))
+        case .exchanges: return .exchanges(try await endpoint.reader.noting(ListGaps()).exchanges(in: nil))
+        case .bindings: return .bindings(try await endpoint.reader.bindings(.all(vhost: nil)))
+        case .connections: return .connections(try await endpoint.reader.noting(ListGaps()).connections(in: nil))
+        case .consumers: return .consumers(try await endpoint.reader.consumers(in: nil))
+        case .channels: return .channels(try await endpoint.reader.noting(ListGaps()).channels(in: nil))
         case .limits: return try await Self.readLimits(at: endpoint, broker, rabbitMQ: rabbitMQ)
         case .shovels:
             return try await Self.readPluginList("shovel", at: endpoint) { plugin throws(EndpointError) in
@@ -128,7 +128,7 @@ extension DetailRequest {
     }
 
     /// Nil if the ID cannot be read, whatever the reason: the diagnosis then recognises the cluster by other signs.
-    private static func clusterID(at endpoint: any Inspecting) async -> String? {
+    static func clusterID(at endpoint: any Inspecting) async -> String? {
         // RabbitMQ logs a warning for each request that it refuses.
         guard (try? await endpoint.capabilities())?.user?.has(.policymaker) == true else { return nil }
         let name = GlobalParameter.clusterID

@@ -70,6 +70,7 @@ struct Survey: Sendable {
     private var nodes: [NodeReport]?
     private var nodesError: EndpointError?
     private var health = HealthChecks()
+    private var responder: Responder?
     private var overdue: [Source] = []
     private var rationed: [Source: Int] = [:]
     private var backlogs: [Backlog] = []
@@ -104,7 +105,7 @@ struct Survey: Sendable {
     mutating func listNeeds(_ broker: Circumstances, vhost: String?, isEarly: Bool) -> [Need] {
         let capabilities = broker.capabilities
         tick = max(
-            capabilities.statisticsInterval,
+            capabilities.refreshInterval,
             capabilities.isEmbedded ? PollingLimits.defaultInterval : PollingLimits.minRemoteListInterval)
         var needs: [Need] = []
         for source in Source.allCases {
@@ -201,7 +202,7 @@ struct Survey: Sendable {
         if let answeredList { readAt[answeredList] = now }
         let isForDiagnosis = answeredList != nil || objects.admitted.contains(query)
         guard isForDiagnosis else { return }
-        if answeredList == .queues, isDivided {
+        if answeredList == .queues, isDivided || diagnosis.hasRivalsAtOneAddress {
             return record(.failed(.queues, reason: "the nodes behind this address give conflicting answers"), at: now)
         }
         let readings = answer.readings
@@ -328,6 +329,10 @@ struct Survey: Sendable {
         let previousFailure = exchange(&contactFailure, with: failure)
         if failure != previousFailure { record(.contact(failure: failure), at: now) }
         if exchange(&health, with: state.health) != state.health { record(.health(state.health), at: now) }
+        if let current = state.responder, exchange(&responder, with: current) != current {
+            record(.responder(current), at: now)
+        }
+
         let reports = state.nodeReports
         // Report an error of the node list only if the broker itself has answered with it.
         let error = state.nodes.error.flatMap { $0.isUnanswered ? nil : $0 }

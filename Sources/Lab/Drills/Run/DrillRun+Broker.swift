@@ -140,7 +140,7 @@ extension DrillRun {
     func shieldFromPolicies() async throws {
         guard !target.management.isEmpty else { return }
         let policies = try await askManagementAPI { endpoint throws(EndpointError) in
-            try await endpoint.allPolicies(vhost: vhost)
+            try await endpoint.reader.policies(in: vhost)
         }
         state.withLock { $0.operatorPolicies = policies?.filter(\.isOperator) ?? [] }
         try checkOperatorPolicies(for: prefix)

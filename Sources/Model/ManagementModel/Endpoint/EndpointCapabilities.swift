@@ -31,9 +31,14 @@ package struct EndpointCapabilities: Hashable, Sendable {
     package private(set) var traits: BrokerTraits
     /// True for the engine in this process. Its requests are cheap, so it is polled every second without backing off.
     package var isEmbedded: Bool
-    /// How often the broker updates its statistics. Polling more often shows nothing new.
-    /// RabbitMQ collects every 5 s (`collect_statistics_interval`).
+    /// How often queues and channels report their depths and other levels (`collect_statistics_interval`). It is the
+    /// product's default until the endpoint has observed it, which it does when it lists the nodes.
     package var statisticsInterval: Duration
+    /// How often the broker has anything new. RabbitMQ's counters, and the counts of its quorum queues, change every
+    /// 5 s however long the ``statisticsInterval`` is.
+    package var refreshInterval: Duration { min(statisticsInterval, Self.usualInterval) }
+    /// By how much the figures of one reply can differ in age: a level waits for its report, and then to be collected.
+    package var statisticsLag: Duration { statisticsInterval + refreshInterval }
     /// The largest page size that ``Inspecting/queues(_:)`` accepts.
     package var maximumPageSize: Int
     /// Whether ``Inspecting/queues(_:)`` sorts and filters the whole list before it cuts out a page.
@@ -65,6 +70,8 @@ package struct EndpointCapabilities: Hashable, Sendable {
 
     /// RabbitMQ's maximum page size (`pagination` in its HTTP API help).
     package static let largestPage = 500
+    /// The default interval of the statistics in RabbitMQ and LavinMQ.
+    package static let usualInterval = Duration.seconds(5)
 
     /// The capabilities of the engine in this process.
     package static func embedded(version: String) -> EndpointCapabilities {
@@ -76,7 +83,8 @@ package struct EndpointCapabilities: Hashable, Sendable {
     /// Creates capabilities. The defaults are those that every endpoint has.
     package init(
         product: Product, version: String, isEmbedded: Bool = false,
-        statisticsInterval: Duration = .seconds(5), maximumPageSize: Int = EndpointCapabilities.largestPage,
+        statisticsInterval: Duration = EndpointCapabilities.usualInterval,
+        maximumPageSize: Int = EndpointCapabilities.largestPage,
         sortsAndFilters: Bool = false, listsWithoutStatistics: Bool = false, listsAllNodes: Bool = false,
         hasPolicies: Bool = false, injectsFaults: Bool = false, recordsTimeline: Bool = false
     ) {

@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// ```swift
 /// let times = ReplyTimes()
-/// let vhosts = try await ReplyTimes.current.withValue(times) { try await endpoint.vhosts() }
+/// let vhosts = try await ReplyTimes.current.withValue(times) { try await endpoint.overview() }
 /// print(times.all)
 /// ```
 package final class ReplyTimes: Sendable {

@@ -12,8 +12,8 @@ package protocol Surveying: Sendable {
         queue: QueueInfo, samples: KeptCounters, timestamp: Int?
     )
 
-    /// Like ``queueWithPast(_:)`` for several queues in one request, but without their consumers and owners. Any queue
-    /// may be missing from the result.
+    /// Like ``queueWithPast(_:)`` for several queues in one request, but without their consumers and owners. They
+    /// must fit into one ``BrokerReader/firstBatch(of:)``, and any of them may be missing from the result.
     func queuesWithPast(_ ids: [QueueID]) async throws(EndpointError) -> [(queue: QueueInfo, past: KeptCounters)]
 
     /// The samples of a channel's last ten minutes.

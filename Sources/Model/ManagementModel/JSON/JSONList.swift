@@ -28,4 +28,24 @@ package enum JSONList {
         }
         return ranges
     }
+
+    /// Returns the JSON text with `placeholder` for each array or object that is nested more than `maxDepth` deep.
+    package static func flattened(_ bytes: UnsafeRawBufferPointer, beyond maxDepth: Int, placeholder: String) -> [UInt8]
+    {
+        var result: [UInt8] = []
+        var isInString = false
+        var isEscaped = false
+        var depth = 0
+        for byte in bytes {
+            let opens = !isInString && (byte == UInt8(ascii: "[") || byte == UInt8(ascii: "{"))
+            let closes = !isInString && (byte == UInt8(ascii: "]") || byte == UInt8(ascii: "}"))
+            if byte == UInt8(ascii: "\""), !isEscaped { isInString.toggle() }
+            isEscaped = !isEscaped && byte == UInt8(ascii: "\\")
+            if opens { depth += 1 }
+            if depth <= maxDepth { result.append(byte) }
+            if opens, depth == maxDepth + 1 { result += placeholder.utf8 }
+            if closes { depth -= 1 }
+        }
+        return result
+    }
 }

@@ -61,3 +61,13 @@ extension [Int] {
         self[part].sort(by: isBefore)
     }
 }
+
+extension QueuePageRequest {
+    /// All queues that pass this request's filter, in its order.
+    package func ordered(_ queues: [QueueInfo]) throws(EndpointError) -> Page<QueueInfo> {
+        var request = self
+        request.page = 1
+        request.pageSize = max(1, queues.count)
+        return Page(whole: try request.page(of: queues).items)
+    }
+}

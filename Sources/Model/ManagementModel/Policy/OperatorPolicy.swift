@@ -9,7 +9,7 @@ package enum OperatorPolicy {
         guard let own, own >= 0, let limit else { return true }
         return switch setting {
         case "queue-version": true  // This is not a limit, so the operator's value always wins.
-        case "target-group-size": limit > own  // Here the larger value wins.
+        case "target-group-size", "ha-params", "delayed-retry-min": limit > own  // Here the larger value wins.
         default: limit >= 0 && limit < own
         }
     }

@@ -61,7 +61,8 @@ package struct QueueRules: Hashable, Sendable {
         guard let policyValue = policy[setting] else { return arguments[argumentName] == nil ? nil : .argument }
         guard let argumentValue = arguments[argumentName] else { return .policy }
         if type == .stream, broker.has(.policyOverridesRetention) { return .policy }
-        // In a queue, only this setting of a policy always wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
+        // In a queue, only these settings of a policy can win over a stricter argument (RabbitMQ, `rabbit_quorum_queue`).
+        if setting == "expires", type == .quorum, broker.has(.policyOverridesExpiry) { return .policy }
         if setting == "overflow", type == .quorum || broker.has(.policyOverridesOverflow) { return .policy }
         guard Self.limits.contains(setting) else { return .argument }
         if setting == "delivery-limit", broker.has(.negativeLimitIsZero) {

@@ -5,6 +5,8 @@
 package struct NodeInfo: Hashable, Sendable, Codable {
     /// Its name, such as `rabbit@host`.
     package var name: String
+    /// The interval at which the node was observed to report its statistics. It is not part of the API, and not stored.
+    package var statisticsInterval: Duration?
     /// Whether it runs; `nil` where the broker does not say.
     package var running: Bool?
     /// "disc" or "ram".

@@ -15,6 +15,8 @@ package struct Page<Item> {
     package var itemCount: Int
     /// Whether the broker failed to sort the list, so that any page may hold any item.
     package var isUnsorted = false
+    /// How many more objects the reply had that cannot be decoded. The other counts leave them out.
+    package var unreadableCount = 0
 
     /// Whether this page is the whole (filtered) list, so that it can be sorted locally.
     package var isWhole: Bool { itemCount >= filteredCount }
@@ -56,9 +58,13 @@ package struct Page<Item> {
     /// This page with its items replaced. If the number of items changes, the totals change by the same amount.
     package func replacingItems<Other>(by others: [Other]) -> Page<Other> {
         let removedCount = items.count - others.count
-        return Page<Other>(
+        var other = Page<Other>(
             items: others, page: page, pageSize: pageSize, filteredCount: filteredCount - removedCount,
             totalCount: totalCount - removedCount)
+        other.unreadableCount = unreadableCount
+        // Objects that are left out still take their places on the broker's pages.
+        if unreadableCount > 0 { other.pageCount = pageCount }
+        return other
     }
 
     /// A page that is the whole list.

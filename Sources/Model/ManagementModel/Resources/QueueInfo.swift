@@ -59,6 +59,8 @@
     package var node: String?
     /// "running", "idle", "flow", "down", "minority", "stopped" …
     package var state: String?
+    /// Why LavinMQ has paused the queue: "operator" or "store_error".
+    package var pausedReason: String?
 
     /// Ready plus unacknowledged messages. A quorum queue also counts its delayed messages and pending dead letters.
     package var messages: Int?
@@ -166,6 +168,7 @@
         case messagesByPriority = "messages_by_priority"
         case messageStats = "message_stats"
         case idleSince = "idle_since"
+        case pausedReason = "paused_reason"
         case headMessageTimestamp = "head_message_timestamp"
         case mirrors = "slave_nodes"
         case synchronisedMirrors = "synchronised_slave_nodes"
@@ -190,6 +193,7 @@
         effectivePolicyDefinition = container.lenient(.effectivePolicyDefinition)
         node = container.word(.node)
         state = container.text(.state)
+        pausedReason = container.text(.pausedReason)
         messages = container.count(.messages)
         messagesReady = container.count(.messagesReady)
         messagesUnacknowledged = container.count(.messagesUnacknowledged)
@@ -250,7 +254,18 @@ extension QueueInfo {
 }
 
 extension QueueID {
-    /// Whether LavinMQ keeps the messages of a delayed exchange in this queue. They leave it with their own routing
-    /// keys when they are due. No broker lets a client declare such a name.
-    package var belongsToDelayedExchange: Bool { name.hasPrefix("amq.delayed") }
+    private static let retryPrefix = "amq.retry-"
+
+    /// Whether LavinMQ keeps messages in this queue until they are due: those of a delayed exchange, or the retries of a
+    /// queue. No broker lets a client declare such a name.
+    package var isInternalDelayQueue: Bool { name.hasPrefix("amq.delayed") || retriedQueue != nil }
+
+    /// The queue in which LavinMQ would keep the retries of this one.
+    package var internalRetryQueue: QueueID { QueueID(vhost: vhost, name: Self.retryPrefix + name) }
+
+    /// The queue whose ``internalRetryQueue`` this is; nil for any other queue.
+    package var retriedQueue: QueueID? {
+        guard name.hasPrefix(Self.retryPrefix) else { return nil }
+        return QueueID(vhost: vhost, name: String(name.dropFirst(Self.retryPrefix.count)))
+    }
 }

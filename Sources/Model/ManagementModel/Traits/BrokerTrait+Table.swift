@@ -116,6 +116,18 @@ extension BrokerTrait {
     /// - Source: LavinMQ 2.9.1's recorded answers
     package static let policyOverridesOverflow = BrokerTrait(lavinMQ: .all)
 
+    /// A policy's `expires` wins over a quorum queue's argument, even if it is larger.
+    /// - Source: RabbitMQ 3.13's `rabbit_quorum_queue`
+    package static let policyOverridesExpiry = BrokerTrait(rabbitMQ: .before(4, 0))
+
+    /// It refuses a message with more than 64 keys in `CC`, or in `BCC`.
+    /// - Source: the source code of RabbitMQ 4.3.8 and 4.4.1
+    package static let limitsExtraKeys = BrokerTrait(rabbitMQ: .since(4, 3, 8).andSince(4, 4, 1))
+
+    /// A queue with `x-delayed-retry-min` keeps its retries in `amq.retry-NAME`, which a purge empties too.
+    /// - Source: LavinMQ, "Automatic Retries"
+    package static let internalRetryQueues = BrokerTrait(lavinMQ: .since(2, 11))
+
     /// A policy's retention wins over a stream's argument, whether it is larger or smaller.
     /// - Source: findings/policy-lifts-stream-retention.sh
     package static let policyOverridesRetention = BrokerTrait(rabbitMQ: .all)
@@ -241,8 +253,8 @@ extension BrokerTrait {
     package static let restartableForwarders = BrokerTrait(rabbitMQ: .all)
 
     /// Only an administrator may start a shovel whose URI has no password.
-    /// - Source: RabbitMQ 4.4.1's release notes
-    package static let shovelsNeedPasswords = BrokerTrait(rabbitMQ: .since(4, 4, 1))
+    /// - Source: the release notes of RabbitMQ 4.3.8 and 4.4.1
+    package static let shovelsNeedPasswords = BrokerTrait(rabbitMQ: .since(4, 3, 8).andSince(4, 4, 1))
 
     /// Listing shovels and links requires the `monitoring` tag. LavinMQ requires `policymaker` for shovels, and no tag
     /// for links.
@@ -411,6 +423,14 @@ extension BrokerTrait {
     /// It lists queues with `disable_stats` and `enable_queue_totals`.
     /// - Source: docs/console/broker-differences.md
     package static let queuesWithoutStatistics = BrokerTrait(rabbitMQ: .since(3, 10))
+
+    /// It reports the current counts of one queue without listing the others.
+    /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and read in the source code of 3.13.7
+    package static let countsSingleQueues = BrokerTrait(rabbitMQ: .since(3, 13))
+
+    /// It cuts a list that is requested without `page` after 10,000 entries, and does not say so.
+    /// - Source: LavinMQ's `HTTP::Controller`
+    package static let cutsUnpagedLists = BrokerTrait(lavinMQ: .all)
 
     /// The management API supplies the counts of nodes that serve no metrics.
     /// - Source: docs/connect.md

@@ -35,7 +35,8 @@ package struct ConversionPlan: Sendable {
     /// Sentences that tell the user what the conversion will do. The first one is the summary.
     package private(set) var details: [String] = []
     /// What the user must do first, and what changes for clients.
-    package private(set) var warnings: [String] = []
+    package private(set) var cautions: [Caution] = []
+    package var warnings: [String] { cautions.sentences }
     package private(set) var record = Record(durable: true, arguments: [:])
     package private(set) var temporary = QueueSettings()
     /// The length and size limits of the new quorum queue, which its messages must fit; nil if there are none to check.
@@ -74,14 +75,16 @@ package struct ConversionPlan: Sendable {
             if let cachedVhost = vhosts[id.vhost.exact] {
                 vhost = cachedVhost
             } else {
-                vhost = (try await .read(id.vhost, at: endpoint), try await endpoint.allPolicies(vhost: id.vhost))
+                vhost = (
+                    try await endpoint.reader.topology(of: id.vhost), try await endpoint.reader.policies(in: id.vhost)
+                )
                 vhosts[id.vhost.exact] = vhost
             }
             var plan: ConversionPlan
             var counted: QueueInfo?
             do throws(EndpointError) {
                 plan = try ConversionPlan(ConversionNames(id), in: vhost.topology, policies: vhost.policies, on: broker)
-                if plan.stage == .notBegun { counted = try await endpoint.listedQueue(id, withStatistics: false) }
+                if plan.stage == .notBegun { counted = try await endpoint.reader.queue(id, with: .counts) }
                 if let counted, plan.capacity != nil {
                     try await plan.requireRoom(for: counted.messagesReady ?? 0, at: endpoint)
                 }
@@ -106,7 +109,7 @@ package struct ConversionPlan: Sendable {
         let exceedsLength = ready > (capacity.maxLength ?? .max)
         var exceedsBytes = false
         if let maxBytes = capacity.maxBytes,
-            let bodyBytes = try await endpoint.listedQueue(names.queue, withStatistics: true).messageBytesReady
+            let bodyBytes = try await endpoint.reader.queue(names.queue, with: .statistics).messageBytesReady
         {
             // Some queues count a message's properties towards the limit, as well as its body.
             let overheadBytes = Double(ready) * Double(capacity.size(body: 0, properties: Self.propertyBytes))
@@ -142,13 +145,9 @@ package struct ConversionPlan: Sendable {
         guard stage == .notBegun, let clients = try await QueueClients.read(names.queue, at: endpoint).summary else {
             return
         }
-        warnings.insert("\(Self.stopClients) \(clients.capitalizedFirst).", at: 0)
+        let sentence = "Stop its clients first; Warren closes none of them. \(clients.capitalizedFirst)."
+        cautions.insert(Caution(.clientsConnected, sentence), at: 0)
     }
-
-    private static let stopClients = "Stop its clients first; Warren closes none of them."
-
-    /// The warnings without the list of clients, which gets shorter as the user stops them.
-    package var lastingWarnings: [String] { warnings.map { $0.hasPrefix(Self.stopClients) ? Self.stopClients : $0 } }
 
     /// Plans the conversion of one queue, from the topology and the policies of its vhost.
     /// - Throws: `notFound` if the queue does not exist, and `notBegun` with the reason if it cannot be converted.
@@ -189,7 +188,8 @@ package struct ConversionPlan: Sendable {
         stage = .interrupted
         hasAllowedReaddressing = temporary.arguments[Self.readdressingArgument] == true
         details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
-        warnings = [ConversionResult.duplicates.capitalizedFirst + ".", declarationAdvice]
+        cautions.add(.duplicates, ConversionResult.duplicates.capitalizedFirst + ".")
+        cautions.add(.declarationsDiffer, declarationAdvice)
         // The rest of this function applies only if the quorum queue needs a policy that has not been created yet.
         guard let policy = record.policy else { return }
         let policyExists = policies.contains { !$0.isOperator && $0.id == policy.id }
@@ -418,7 +418,7 @@ package struct ConversionPlan: Sendable {
         quorumQueue.effectivePolicyDefinition = definition
         capacity = QueueBehaviour(quorumQueue, on: broker).capacity
         try planTemporaryQueue(keepingDeadLetterSettingsOf: oldRules)
-        warnings.append(declarationAdvice)
+        cautions.add(.declarationsDiffer, declarationAdvice)
         warnOfChangedBehaviour(from: oldRules, to: newRules, on: broker)
         warnOfMomentWithoutQueue(queue, in: topology)
         details = detailSentences(for: queue, becoming: quorumQueue, policySentence: policySentence, on: broker)
@@ -446,28 +446,36 @@ package struct ConversionPlan: Sendable {
         from oldRules: QueueRules, to newRules: QueueRules, on broker: EndpointCapabilities
     ) {
         if broker.has(.quorumPriorities) {
-            warnings.append(
+            cautions.add(
+                .priorities,
                 "If publishers set priorities, the order changes. A quorum queue always has priorities, of its own kind."
             )
         } else if oldRules["max-priority"] != nil {
-            warnings.append("A quorum queue has no priorities on \(broker.productTitle).")
+            cautions.add(.priorities, "A quorum queue has no priorities on \(broker.productTitle).")
         }
         // If a message without a body still has a size, the queue counts properties towards its byte limit.
         let sizeWithoutBody = capacity?.size(body: 0, properties: 1) ?? 0
         let countsPropertyBytes = sizeWithoutBody > 0
         if capacity?.maxBytes != nil, countsPropertyBytes {
-            warnings.append(
+            cautions.add(
+                .headersCounted,
                 "Its limit in bytes will count headers too. Messages that do not fit wait in the temporary queue.")
         }
         if oldRules.overflow == "reject-publish-dlx" {
-            warnings.append("When it is full, it still refuses messages, but no longer dead-letters them.")
+            cautions.add(
+                .overflowNotDeadLettered, "When it is full, it still refuses messages, but no longer dead-letters them."
+            )
         }
         if let limit = newRules.deliveryLimit {
             let fate = newRules.deadLetterExchange == nil ? "dropped" : "dead-lettered"
-            warnings.append("A message is \(fate) when its delivery has failed more than \(limit.counting("time")).")
+            cautions.add(
+                .deliveryLimit(limit, isDeadLettered: newRules.deadLetterExchange != nil),
+                "A message is \(fate) when its delivery has failed more than \(limit.counting("time")).")
         }
         if let time = newRules.expires {
-            warnings.append("The queue is deleted after \(time.asDuration) without a consumer, so start them in time.")
+            cautions.add(
+                .expiry(time),
+                "The queue is deleted after \(time.asDuration) without a consumer, so start them in time.")
         }
     }
 
@@ -482,7 +490,7 @@ package struct ConversionPlan: Sendable {
         if !deadLetterSources.isEmpty {
             warning += "; that includes dead letters from \(Figures.some(deadLetterSources))"
         }
-        warnings.append(warning + ".")
+        cautions.add(.momentWithoutQueue(deadLetterSources: deadLetterSources), warning + ".")
     }
 
     private static func summary(ofConverting queue: QueueInfo) -> String {

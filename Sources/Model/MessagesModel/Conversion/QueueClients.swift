@@ -23,8 +23,8 @@ package struct QueueClients {
         var channels: [ChannelInfo] = []
         do throws(EndpointError) {
             // The lists of connections and channels only supply names, so fetch them only if there are clients to name.
-            if getsMessages || !consumers.isEmpty { connections = try await endpoint.everyConnection(vhost: id.vhost) }
-            if getsMessages { channels = try await endpoint.everyChannel(vhost: id.vhost) }
+            if getsMessages || !consumers.isEmpty { connections = try await endpoint.reader.connections(in: id.vhost) }
+            if getsMessages { channels = try await endpoint.reader.channels(in: id.vhost) }
         } catch let error where error.isRefusal {
             // The clients are still reported, only without their names.
         }

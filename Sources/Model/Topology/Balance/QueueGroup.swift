@@ -61,15 +61,14 @@ package struct QueueGroup: Sendable {
 }
 
 extension RoutingTable {
-    /// The most queues that the dead letters of one routing key are followed to.
-    private static let maxBalanceTargets = 64
-
     /// Every queue that a dead letter of a queue may reach, sorted by name. Nil if they are not all known, or if one
     /// dead letter can become several.
     package func balanceTargets(of queue: QueueID, _ rules: QueueRules) -> [QueueID]? {
+        var routes = deadLetterRoutes(of: queue, rules)
         // A message that came through the default exchange has the queue's name as its key.
-        let keys = rules.deadLetterKey.map { [$0] } ?? [nil, queue.name]
-        let routes = keys.flatMap { balanceRoutes(of: queue, rules, key: $0) }
+        if rules.deadLetterExchange != nil, rules.deadLetterKey == nil {
+            routes.append(deadLetterRoute(of: queue, rules, key: queue.name))
+        }
         let areKnown = routes.allSatisfy { $0.route.isComplete && !$0.route.passesPlugin }
         let copies = routes.contains { $0.route.certainQueues.count > 1 }
         guard areKnown, !copies else { return nil }
@@ -78,12 +77,8 @@ extension RoutingTable {
 
     /// Whether each dead letter of a queue is certain to be routed to a queue.
     package func routesAllDeadLetters(of queue: QueueID, _ rules: QueueRules) -> Bool {
-        let routes = balanceRoutes(of: queue, rules, key: rules.deadLetterKey)
+        let routes = deadLetterRoutes(of: queue, rules)
         return !routes.isEmpty && routes.allSatisfy { !$0.route.certainQueues.isEmpty }
     }
 
-    private func balanceRoutes(of queue: QueueID, _ rules: QueueRules, key: String?) -> [DeadLetterRoute] {
-        guard let exchange = rules.deadLetterExchange else { return [] }
-        return deadLetterRoutes(of: queue, exchange: exchange, key: key, limit: Self.maxBalanceTargets)
-    }
 }

@@ -88,7 +88,7 @@ enum PermissionMatrixView {
 
     /// The text of a cell, in the notation of `legend`, such as "Cw- +T". A hyphen is a right that matches no name. A
     /// wide cell adds the regular expressions if any of them allows only some names.
-    private static func cellText(_ cell: PermissionCell, isWide: Bool) -> String {
+    static func cellText(_ cell: PermissionCell, isWide: Bool) -> String {
         let topics = cell.topics.isEmpty ? "" : " +T"
         guard let permission = cell.permission else { return "·" + topics }
         let expressions = [permission.configure, permission.write, permission.read]

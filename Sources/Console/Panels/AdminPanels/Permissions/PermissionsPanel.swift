@@ -42,6 +42,18 @@ package struct PermissionsPanel: ListPanel {
         return state.isTall && fitsInOneRequest ? state.list.selection : nil
     }
 
+    /// The matrix as the lines of a plain table, with the expressions of each permission that covers only some names.
+    package static func plainMatrix(_ state: any PanelContext) -> [String] {
+        let vhostColumns = state.matrixVhosts.map { vhost in
+            Column<ListedUser>.text(vhost, 1, 0, "the user's rights in this vhost") { user in
+                PermissionMatrixView.cellText(PermissionCell(user: user, vhost: vhost), isWide: true)
+            }
+        }
+        let columns = [permissionColumns[0]] + vhostColumns
+        let users = state.list.rows.compactMap { $0.item as? ListedUser }
+        return Table(columns, longestCells: columns.map { _ in 0 }).plainLines(users)
+    }
+
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
         state.cell(ref)?.permission.map(DetailTarget.permission)
     }

@@ -103,22 +103,12 @@ extension PolledList<Page<ListedConsumer>> {
             history.record(channels: channels.values.compactMap(\.first).sorted { $0.name < $1.name }, at: now)
         })
 
-    /// Requests the consumers, then pages of channels until the channel of every consumer is loaded, or until
-    /// ``maxConsumers`` channels are.
+    /// Requests the consumers, and the channels that they are on.
     static func fetchConsumers(
         _ endpoint: any Inspecting, vhost: String?
     ) async throws(EndpointError) -> Page<ListedConsumer> {
-        let consumers = try await endpoint.consumers(vhost: vhost)
-        var missingChannels = Set(consumers.prefix(maxConsumers).compactMap(\.channelDetails?.name))
-        var channels: [ChannelInfo] = []
-        var request = ListRequest(vhost: vhost)
-        while !missingChannels.isEmpty, channels.count < maxConsumers {
-            let page = try await endpoint.channels(request)
-            channels += page.items
-            missingChannels.subtract(page.items.map(\.name))
-            if page.items.isEmpty || request.page >= page.pageCount { break }
-            request.page += 1
-        }
+        let consumers = try await endpoint.reader.consumers(in: vhost)
+        let channels = consumers.isEmpty ? [] : try await endpoint.reader.noting(ListGaps()).channels(in: vhost)
         return Page(consumers: consumers, channels: channels)
     }
 }

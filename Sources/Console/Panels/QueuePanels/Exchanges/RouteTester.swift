@@ -33,7 +33,7 @@ struct ReadTopology: PanelRequest {
 
 extension VhostTopology {
     static func result(of vhost: String, at endpoint: any Inspecting) async -> Result<VhostTopology, EndpointError> {
-        do throws(EndpointError) { return .success(try await read(vhost, at: endpoint)) } catch {
+        do throws(EndpointError) { return .success(try await endpoint.reader.topology(of: vhost)) } catch {
             return .failure(error)
         }
     }

@@ -7,6 +7,7 @@ package import WarrenMessagesModel
 import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
+import WarrenTopology
 
 extension Action {
     package static let move = Action(

@@ -56,7 +56,7 @@ package struct PoliciesPanel: ListPanel {
 extension PolledList<[PolicyInfo]> {
     package static let policies = Self(
         "policies", isSupported: \.hasPolicies,
-        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.allPolicies(vhost: vhost) })
+        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.reader.policies(in: vhost) })
 }
 
 extension PolledList<Page<QueueInfo>> {
@@ -76,7 +76,7 @@ extension PolledList<Page<QueueInfo>> {
         guard count <= maxQueues else {
             return Page(items: [], page: 1, pageSize: 1, filteredCount: count, totalCount: count)
         }
-        return Page(whole: try await endpoint.everyQueue(vhost: vhost))
+        return Page(whole: try await endpoint.reader.queues(in: vhost))
     }
 }
 

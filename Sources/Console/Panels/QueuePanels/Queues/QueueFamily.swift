@@ -5,23 +5,15 @@ package import WarrenDiagnosis
 import WarrenManagementModel
 package import WarrenPanelKit
 import WarrenTerminal
+import WarrenTopology
 
-/// The retry and dead-letter queues that are folded into the row of a work queue.
+/// The retry and dead-letter queues that are counted in the row of a work queue.
 package struct QueueFamily: Sendable {
-    private static let retryWords: Set<Substring> = ["retry", "retries", "delay", "wait"]
-    private static let deadWords: Set<Substring> = [
-        "dlq", "dead", "deadletter", "error", "errors", "failed", "skipped", "parking",
-    ]
-
     package private(set) var retries: [QueueRow] = []
     package private(set) var deadLetters: [QueueRow] = []
 
-    package var members: [QueueRow] { retries + deadLetters }
-
-    /// Whether a part of the name other than the first marks a retry queue, as in `orders.retry`.
-    fileprivate static func hasRetryWord(_ name: String) -> Bool {
-        nameParts(name).dropFirst().contains(where: retryWords.contains)
-    }
+    /// Those of them that have no row of their own.
+    package private(set) var members: [QueueRow] = []
 
     /// Splits by bytes, because it runs for every queue on every refresh, and characters take several times as long.
     private static func nameParts(_ name: String) -> [Substring] {
@@ -41,32 +33,35 @@ package struct QueueFamily: Sendable {
         var families: [QueueID: QueueFamily] = [:]
         var remainingRows: [QueueRow] = []
         for row in rows {
-            guard let (workQueue, holdsDeadLetters) = membership(of: row.id, among: listedIDs), !keepsRow(row)
-            else {
+            guard !row.queue.isUsedForWork, let (workQueue, role) = membership(of: row.id, among: listedIDs) else {
                 remainingRows.append(row)
                 continue
             }
-            if holdsDeadLetters {
-                families[workQueue, default: QueueFamily()].deadLetters.append(row)
-            } else {
-                families[workQueue, default: QueueFamily()].retries.append(row)
-            }
+            families[workQueue, default: QueueFamily()].add(row, as: role, isFolded: !keepsRow(row))
+            if keepsRow(row) { remainingRows.append(row) }
         }
         return remainingRows.map { row in families[row.id].map { QueueRow(row.queue, context, family: $0) } ?? row }
     }
 
+    private mutating func add(_ row: QueueRow, as role: QueueRole, isFolded: Bool) {
+        if role == .deadLetters { deadLetters.append(row) } else { retries.append(row) }
+        if isFolded { members.append(row) }
+    }
+
     /// Finds the listed work queue that a retry or dead-letter queue is named after; nil for any other queue.
-    private static func membership(
-        of id: QueueID, among listedIDs: Set<QueueID>
-    ) -> (workQueue: QueueID, holdsDeadLetters: Bool)? {
-        let words = nameParts(id.name)
-        for word in words.dropFirst() where retryWords.contains(word) || deadWords.contains(word) {
+    private static func membership(of id: QueueID, among listedIDs: Set<QueueID>) -> (
+        workQueue: QueueID, role: QueueRole
+    )? {
+        if let retried = id.retriedQueue, listedIDs.contains(retried) { return (retried, .delay) }
+        for word in nameParts(id.name).dropFirst() {
             let nameBeforeSeparator = Substring(id.name.utf8[..<word.startIndex].dropLast())
             let workQueue = QueueID(vhost: id.vhost, name: String(nameBeforeSeparator))
             guard listedIDs.contains(workQueue) else { continue }
+            // The word keeps its separator, which belongs to suffixes such as `.XQ`.
+            let marker = id.name[nameBeforeSeparator.endIndex..<word.endIndex]
+            guard QueueRole(suggestedBy: String(marker)) != nil else { continue }
             // A name such as `orders.retry.dlq` is a dead-letter queue, although its first marker says "retry".
-            let endsWithDeadWord = words.last.map(deadWords.contains) == true
-            return (workQueue, endsWithDeadWord || deadWords.contains(word))
+            return QueueRole(suggestedBy: String(id.name[marker.startIndex...])).map { (workQueue, $0) }
         }
         return nil
     }
@@ -138,6 +133,6 @@ extension QueueRow {
     /// so the name is checked too.
     package var isRetryQueue: Bool {
         if purpose == .delay { return true }
-        return queue.consumers == 0 && QueueFamily.hasRetryWord(id.name)
+        return queue.consumers == 0 && QueueRole(suggestedBy: id.name) == .delay
     }
 }

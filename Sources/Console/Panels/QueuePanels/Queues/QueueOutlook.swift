@@ -4,6 +4,7 @@ import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
+import WarrenTopology
 
 /// Where the backlog of a queue is heading.
 package struct QueueOutlook: Sendable {

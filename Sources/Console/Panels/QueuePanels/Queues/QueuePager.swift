@@ -133,6 +133,7 @@ struct QueuePager: ListArranger {
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {
         guard let page = state.monitor.queues.value else { return [] }
         var parts = countParts(page, scope, state) + sortWarnings(page, scope, state)
+        if page.unreadableCount > 0 { parts.append(("\(page.unreadableCount.grouped) unreadable", .warning)) }
         parts += foldParts(state)
         parts += filterParts(scope, state)
         if let note = QueuesPanel.unusedNote(state.list) { parts.append((note, .warning)) }

@@ -180,7 +180,7 @@ struct ReadPath: PanelRequest {
     let consumers: [ConsumerInfo]
 
     private func read(_ endpoint: any Inspecting) async throws(EndpointError) -> QueuePath {
-        let topology = try await VhostTopology.read(queue.vhost, at: endpoint)
+        let topology = try await endpoint.reader.topology(of: queue.vhost)
         var publishers: [ExactName: [ChannelDetails]] = [:]
         // Build the path once without publishers, to learn which exchanges to request them for.
         for name in QueuePath(of: queue.name, in: topology).sources.prefix(QueuePath.maxBranches) {

@@ -3,6 +3,7 @@ package import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit
+package import WarrenTopology
 
 /// A queue together with the problems that the diagnosis found in it.
 ///

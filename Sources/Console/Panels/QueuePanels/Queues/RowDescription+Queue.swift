@@ -4,6 +4,7 @@ import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
+import WarrenTopology
 
 extension RowDescription {
     static let mirrorsAdvice = "RabbitMQ 4 has no mirrored queues. :convert makes it a quorum queue."

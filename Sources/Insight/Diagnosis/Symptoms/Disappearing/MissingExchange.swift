@@ -58,7 +58,7 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
     /// Whether a client uses transactions. RabbitMQ counts a publish that is rolled back as received too.
     private static func hasTransactions(_ facts: Facts) -> Bool {
         !facts.observed.traits.has(.metricsKeepClosedChannels)
-            && facts.observed.channels.values.contains { $0.info.transactional == true }
+            && facts.observed.clients.channels.values.contains { $0.info.transactional == true }
     }
 
     /// Whether clients keep opening channels on which the broker counts no work. A client that only declares objects

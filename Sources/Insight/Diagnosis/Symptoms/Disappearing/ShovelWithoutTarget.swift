@@ -14,7 +14,7 @@ struct ShovelWithoutTarget: ProblemRule {
     let isStuck: Bool
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.shovels.values.compactMap { record in
+        facts.observed.forwarding.shovels.values.compactMap { record in
             let shovel = record.forwarder
             let runningFor = record.ran.duration { isRunning in isRunning }
             // Give a new shovel more time, because it may have declared its queue after the queues were last read. A

@@ -17,7 +17,7 @@ struct StreamDuplicates: ProblemRule {
     let stored: Int
 
     static func find(in facts: Facts) -> [Detection] {
-        let publishers = facts.observed.streamPublishers.values.sorted {
+        let publishers = facts.observed.streams.publishers.values.sorted {
             ($0.info.reference ?? "") < ($1.info.reference ?? "")
         }
         return publishers.compactMap { publisher, confirmed in
@@ -44,7 +44,7 @@ struct StreamDuplicates: ProblemRule {
     /// The streams that need more readings before this rule can decide: they have not grown since they were first read,
     /// although a named publisher may be getting confirms.
     static func doubts(in facts: Facts) -> [Doubt] {
-        facts.observed.streamPublishers.values.compactMap { publisher, confirmed in
+        facts.observed.streams.publishers.values.compactMap { publisher, confirmed in
             // A count that has stood still for less than the lag may just not have been sampled again.
             let mayGetConfirms = confirmed.unchangedFor < facts.lag
             guard mayGetConfirms, let record = facts.observed.queues[publisher.queue],

@@ -45,11 +45,11 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     /// The bindings with whose removal the loss began, and how many messages have been unroutable since.
     var origin: (bindings: [BindingInfo], messages: Int)?
 
-    private typealias Exchange = Observations.Tracked<ExchangeInfo>
+    private typealias Exchange = Tracked<ExchangeInfo>
 
     /// The steady rise of a vhost's count of unroutable messages, and the exchanges that may cause it.
     private struct Loss {
-        let vhost: Observations.Tracked<VhostInfo>
+        let vhost: Tracked<VhostInfo>
         let counter: Timeline<Int>
         /// Unroutable messages per second, averaged over ``window``.
         let rate: Double
@@ -85,7 +85,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
 
     /// The problems of one vhost. There are none unless its count of unroutable messages rises steadily, and by more
     /// than is dropped on purpose.
-    private static func detections(in vhost: Observations.Tracked<VhostInfo>, _ facts: Facts) -> [Detection] {
+    private static func detections(in vhost: Tracked<VhostInfo>, _ facts: Facts) -> [Detection] {
         let name = vhost.info.name
         let counter = vhost.history.map(\.unroutable)
         guard let rise = CounterRise(counter, tolerating: toleratedMessages, facts) else { return [] }
@@ -230,7 +230,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         bindings: [BindingInfo], messages: Int
     )? {
         let counter = loss.counter
-        let candidates = facts.observed.unbindings.filter {
+        let candidates = facts.observed.bindings.unbindings.filter {
             $0.binding.sourceID == exchange.id && facts.observed.queues[$0.binding.destinationID] != nil
         }
         // The exchange's own count is needed if others lose messages too.
@@ -359,7 +359,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     }
 }
 
-extension Observations.Tracked<ExchangeInfo> {
+extension Tracked<ExchangeInfo> {
     /// Whether this is the default exchange, and it has routed fewer messages than it received.
     fileprivate var isLeakingDefault: Bool { info.name.isEmpty && unrouted.last ?? 0 > 0 }
 
@@ -373,7 +373,7 @@ extension Observations.Tracked<ExchangeInfo> {
 extension Facts {
     /// Whether an open problem already says that messages are unroutable since this queue was unbound.
     func reportsUnbinding(of queue: QueueID) -> Bool {
-        observed.unbindings.contains { unbinding in
+        observed.bindings.unbindings.contains { unbinding in
             guard unbinding.binding.destinationID == queue else { return false }
             let cause = problem(.unroutable, of: .exchange(unbinding.binding.sourceID))?.cause as? Unroutable
             return cause?.origin?.bindings.contains(unbinding.binding) == true

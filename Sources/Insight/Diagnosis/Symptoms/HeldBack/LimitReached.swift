@@ -19,7 +19,7 @@ struct LimitReached: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         let observed = facts.observed
-        let connections = observed.connections.values.map(\.info)
+        let connections = observed.clients.connections.values.map(\.info)
         // How many queues, channels or connections count against a limit. `owner` gives a connection's vhost or user.
         func usage(_ limit: LimitInfo, of owner: (ConnectionInfo) -> String?) -> Int {
             if limit.name == LimitInfo.queues {

@@ -12,12 +12,12 @@ struct PublisherHeldBack: ProblemRule {
     let perSecond: Double
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.inFlow.sorted { $0.key < $1.key }.compactMap { name, states in
+        facts.observed.clients.inFlow.sorted { $0.key < $1.key }.compactMap { name, states in
             // `states` begins when flow control does, and is removed after two readings in a row without it. So its
             // span is how long flow control has lasted.
             let duration = states.span
             let outlastsSamplingLag = duration >= facts.lag
-            guard outlastsSamplingLag, let channel = facts.observed.channels[name],
+            guard outlastsSamplingLag, let channel = facts.observed.clients.channels[name],
                 let client = facts.client(of: channel.info)
             else { return nil }
             let published = channel.history.map(\.published)

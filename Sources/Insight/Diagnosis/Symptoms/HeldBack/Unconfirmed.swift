@@ -17,8 +17,9 @@ struct Unconfirmed: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         guard facts.hasCounters else { return [] }
-        return facts.observed.unconfirmed.sorted { $0.key < $1.key }.compactMap { name, waitHistory in
-            guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info) else {
+        return facts.observed.clients.unconfirmed.sorted { $0.key < $1.key }.compactMap { name, waitHistory in
+            guard let channel = facts.observed.clients.channels[name], let client = facts.client(of: channel.info)
+            else {
                 return nil
             }
             // For how long the channel has had unconfirmed publishes without getting any confirm.

@@ -33,7 +33,15 @@ struct CertificateExpires: ProblemRule {
 
     var figure: String { certificates.first.map(expiry) ?? "expires soon" }
 
-    var evidence: [String] { certificates.map { "A certificate in \($0.file) \(expiry(of: $0))." }.distinctNames }
+    var evidence: [String] {
+        certificates.map { "A certificate \(Self.place(of: $0)) \(expiry(of: $0))." }.distinctNames
+    }
+
+    /// RabbitMQ 4.4 names only the listener.
+    private static func place(of certificate: ExpiringCertificate) -> String {
+        guard certificate.file.isEmpty else { return "in \(certificate.file)" }
+        return certificate.port.map { "of the listener on port \($0)" } ?? "of a listener"
+    }
 
     private func expiry(of certificate: ExpiringCertificate) -> String {
         guard let end = certificate.expiresAt else { return "expires within \(Diagnosis.certificateNoticeDays) days" }

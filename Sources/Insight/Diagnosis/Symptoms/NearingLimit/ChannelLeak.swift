@@ -19,7 +19,7 @@ struct ChannelLeak: ProblemRule {
     let limit: Int?
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.connections.values.compactMap { connection in
+        facts.observed.clients.connections.values.compactMap { connection in
             let counts = connection.channels
             guard let count = counts.last, count >= minChannels else { return nil }
             let client = connection.client
@@ -41,10 +41,10 @@ struct ChannelLeak: ProblemRule {
 
     /// The connections that should be polled individually: those with the most channels, for as long as it is unclear
     /// whether their channel count keeps rising. This is done only at the start of the observation.
-    static func connectionsInDoubt(_ facts: Facts) -> [Observations.Connection] {
+    static func connectionsInDoubt(_ facts: Facts) -> [ClientTable.Connection] {
         let hasJustStarted = facts.observedFor < facts.patience
         guard hasJustStarted else { return [] }
-        let candidates = facts.observed.connections.values.filter {
+        let candidates = facts.observed.clients.connections.values.filter {
             ($0.channels.last ?? 0) >= minChannels && !usesItsChannels($0, facts)
         }
         let largestFirst = candidates.sorted {
@@ -63,7 +63,7 @@ struct ChannelLeak: ProblemRule {
 
     /// Whether at least half of the connection's channels have a consumer. Such a client, for example a service with a
     /// consumer for each of many tenants, is not leaking channels.
-    private static func usesItsChannels(_ connection: Observations.Connection, _ facts: Facts) -> Bool {
+    private static func usesItsChannels(_ connection: ClientTable.Connection, _ facts: Facts) -> Bool {
         let consumingCount = facts.consumingChannels[connection.info.name] ?? 0
         let channelCount = connection.channels.last ?? 0
         return consumingCount >= channelCount / 2

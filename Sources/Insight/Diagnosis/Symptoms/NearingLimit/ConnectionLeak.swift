@@ -22,12 +22,12 @@ struct ConnectionLeak: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         // Without the list of channels, every connection would look idle.
         guard facts.has(.channels) else { return [] }
-        let busyChannels = facts.observed.channels.values.filter { channel in
+        let busyChannels = facts.observed.clients.channels.values.filter { channel in
             let hasConsumers = (channel.info.consumerCount ?? 0) > 0
             return hasConsumers || channel.history.map(\.published).change(over: facts.patience) > maxIdlePublishes
         }
         let busyConnections = Set(busyChannels.compactMap(\.info.connectionName))
-        let idleConnections = facts.observed.connections.compactMap { name, connection -> ConnectionInfo? in
+        let idleConnections = facts.observed.clients.connections.compactMap { name, connection -> ConnectionInfo? in
             // MQTT and stream clients have no channels, so there is no way to tell whether they are idle.
             let mayHaveChannels = connection.info.protocol?.hasSuffix("0-9-1") ?? true
             return mayHaveChannels && !busyConnections.contains(name) ? connection.info : nil

@@ -150,7 +150,8 @@ struct DescriptorsLow: ProblemRule {
                     node.descriptors, limit: gauge.limit, closeFrom: gauge.level(atShare: closeShare),
                     earlier: previousCause?.approach)
             else { return nil }
-            let users = facts.observed.connections.values.filter { $0.info.node == name }.compactMap(\.info.user)
+            let users = facts.observed.clients.connections.values.filter { $0.info.node == name }.compactMap(
+                \.info.user)
             let counts = Dictionary(grouping: users, by: \.exact).map {
                 (name: $0.key.wrappedValue, connections: $0.value.count)
             }

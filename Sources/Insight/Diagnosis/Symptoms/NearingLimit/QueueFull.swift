@@ -100,7 +100,7 @@ struct QueueFull: ProblemRule {
     /// Whether a full queue may be overflowing although no counter shows it, because of clients of other protocols.
     private static func mayOverflowUncounted(_ queue: QueueFacts) -> Bool {
         let observed = queue.facts.observed
-        let hasUncountedClients = observed.connections.values.map(\.info).contains { connection in
+        let hasUncountedClients = observed.clients.connections.values.map(\.info).contains { connection in
             let mayBeInVhost = connection.vhost == nil || connection.vhost.exact == queue.id.vhost.exact
             return mayBeInVhost && connection.protocol != "stream"
                 && connection.uncountedProtocol(on: observed.traits) != nil

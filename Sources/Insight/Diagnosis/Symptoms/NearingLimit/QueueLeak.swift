@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// Queues with generated names pile up.
 struct QueueLeak: ProblemRule {
@@ -87,7 +88,7 @@ struct QueueLeak: ProblemRule {
     /// The client that owns the first exclusive queue whose connection is known; nil if there is no such queue.
     private static func exclusiveOwner(among queues: [QueueFacts], _ facts: Facts) -> Client? {
         for queue in queues {
-            if let owner = queue.record.owner, let connection = facts.observed.connections[owner] {
+            if let owner = queue.record.owner, let connection = facts.observed.clients.connections[owner] {
                 return connection.client
             }
         }

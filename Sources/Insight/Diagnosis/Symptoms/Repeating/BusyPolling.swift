@@ -15,7 +15,7 @@ struct BusyPolling: ProblemRule {
     let perSecond: Double
 
     static func find(in facts: Facts) -> [Detection] {
-        let pollingChannels = facts.observed.channels.values.filter { ($0.history.last?.emptyPolls ?? 0) > 0 }
+        let pollingChannels = facts.observed.clients.channels.values.filter { ($0.history.last?.emptyPolls ?? 0) > 0 }
         return pollingChannels.sorted { $0.info.name < $1.info.name }.compactMap { channel in
             let polls = channel.history.map(\.emptyPolls)
             let steadyPolling = facts.steadyRate(of: polls, slack: toleratedPolls(in:))

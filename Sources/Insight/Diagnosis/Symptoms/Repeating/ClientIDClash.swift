@@ -21,7 +21,7 @@ struct ClientIDClash: ProblemRule {
 
     /// Returns one detection for each user and vhost, which lists all of that user's devices that keep reconnecting.
     static func find(in facts: Facts) -> [Detection] {
-        let clashingDevices = facts.observed.devices.values.filter { info, connectedAt in
+        let clashingDevices = facts.observed.clients.devices.values.filter { info, connectedAt in
             isClashing(info, connectedAt: connectedAt, facts)
         }
         return Dictionary(grouping: clashingDevices) { [$0.info.vhost, $0.info.user] }.values.map { devices in
@@ -57,7 +57,7 @@ struct ClientIDClash: ProblemRule {
     /// last reading. After the first few readings, only clients that were seen to reconnect are included.
     static func doubts(in facts: Facts) -> [Doubt] {
         let isFirstLook = facts.observed.readingSpan(of: .connections) < facts.lag
-        return facts.observed.devices.values.compactMap { info, connectedAt in
+        return facts.observed.clients.devices.values.compactMap { info, connectedAt in
             let wasSeenToReconnect = connectedAt.rows.count > 1
             guard isFirstLook || wasSeenToReconnect, let lastConnectedAt = connectedAt.last else { return nil }
             let wallClockAtTimeZero = facts.wallClock

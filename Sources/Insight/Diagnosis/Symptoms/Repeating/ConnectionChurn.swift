@@ -71,7 +71,7 @@ struct ConnectionChurn: ProblemRule {
         guard observed.seesAllClients, created.span >= facts.lag else { return false }
         let window = min(created.span, facts.periods.recent)
         let isSteady = created.rises(over: window) && created.rate(over: window) >= minAnonymousRate / hysteresis
-        return isSteady && observed.turnover.values.allSatisfy { $0.visits.isEmpty && !$0.hasNewcomer }
+        return isSteady && observed.clients.turnover.values.allSatisfy { $0.visits.isEmpty && !$0.hasNewcomer }
     }
 
     /// The vhosts in which a client may be opening a connection for each message: over two thirds of the publishes come
@@ -103,7 +103,7 @@ struct ConnectionChurn: ProblemRule {
         // A counter that stands still while the lists show new connections is out of date, so its rate is unknown.
         let countedRate = facts.observed.connectionsCreated.rate(over: facts.patience)
         let brokerRate = countedRate > 0 ? countedRate : nil
-        return facts.observed.turnover.compactMap { user, turnover in
+        return facts.observed.clients.turnover.compactMap { user, turnover in
             let subject = BrokerObject(.user, user.wrappedValue)
             let looks = turnover.looks.filter { facts.now - $0 <= facts.patience }
             let visits = turnover.visits.filter { facts.now - $0.seenAt <= facts.patience }
@@ -150,7 +150,9 @@ struct ConnectionChurn: ProblemRule {
             let vhostPublishes = facts.observed.vhosts[vhost.exact]?.history.map(\.published)
         else { return nil }
         // The list may have caught a short-lived connection too.
-        let visitors = facts.observed.turnover.values.reduce(into: Set<String?>()) { $0.formUnion($1.shortLivedNames) }
+        let visitors = facts.observed.clients.turnover.values.reduce(into: Set<String?>()) {
+            $0.formUnion($1.shortLivedNames)
+        }
         let lastingChannels = facts.channels(in: vhost).filter { !visitors.contains($0.info.connectionName) }
         let channelRates = lastingChannels.map { channel in
             // A channel that is too new to have a history is counted with the rate that the broker reports for it.

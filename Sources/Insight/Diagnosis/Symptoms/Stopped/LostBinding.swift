@@ -14,7 +14,7 @@ struct LostBinding: ProblemRule {
     let seconds: Seconds
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.lostBindings.sorted { $0.key < $1.key }.compactMap { id, loss in
+        facts.observed.bindings.lost.sorted { $0.key < $1.key }.compactMap { id, loss in
             guard let queue = facts.queue(id), queue.hasConsumers, facts.hasCounters,
                 let exchangePublishes = facts.observed.exchanges[loss.binding.sourceID]?.history.map(\.published)
             else { return nil }

@@ -31,7 +31,7 @@ struct NotRecovered: ProblemRule {
             let missing = overdue.filter { $0.disruption.event == disruption.event }
             func connectedClients(of absences: [Absence]) -> [Client] {
                 let clients = absences.flatMap(\.clients).uniqued(on: \.connection)
-                return clients.filter { facts.observed.connections[$0.connection] != nil }
+                return clients.filter { facts.observed.clients.connections[$0.connection] != nil }
             }
             let consumers = missing.filter { $0.kind == .consumers }
             let cause = Self(

@@ -26,8 +26,8 @@ struct SilentPublisher: ProblemRule {
             func clients(of channels: [ChannelInfo], or earlier: [Client]?) -> [Client] {
                 guard channels.isEmpty else { return channels.compactMap(facts.client) }
                 return (earlier ?? []).filter { client in
-                    facts.observed.connections[client.connection] != nil
-                        || facts.observed.channels[client.channel ?? ""] != nil
+                    facts.observed.clients.connections[client.connection] != nil
+                        || facts.observed.clients.channels[client.channel ?? ""] != nil
                 }
             }
             let suspects = clients(of: silence.stoppedChannels.map(\.info), or: earlierCause?.suspects)
@@ -142,7 +142,7 @@ struct Silence {
         let facts = queue.facts
         guard flowBegan <= queue.published.start + facts.lag else { return false }
         return provenPublishers.contains { channel in
-            guard let connection = channel.connectionName.flatMap({ facts.observed.connections[$0] }),
+            guard let connection = channel.connectionName.flatMap({ facts.observed.clients.connections[$0] }),
                 let age = facts.age(of: connection.info)
             else { return false }
             let totalWithoutPauses = usualPerSecond * (age - seconds)
@@ -169,7 +169,7 @@ struct Silence {
 
     /// The channels that may have been the queue's publishers: they published enough messages, and stopped at about the
     /// time when the queue went silent.
-    var stoppedChannels: [Observations.Tracked<ChannelInfo>] {
+    var stoppedChannels: [Tracked<ChannelInfo>] {
         let facts = queue.facts
         return possiblePublishers.filter { channel in
             let published = channel.history.map(\.published)
@@ -200,7 +200,7 @@ struct Silence {
     }
 
     /// The channels in the queue's vhost that have published enough messages to be the source of the flow.
-    private var possiblePublishers: [Observations.Tracked<ChannelInfo>] {
+    private var possiblePublishers: [Tracked<ChannelInfo>] {
         queue.facts.channels(in: queue.id.vhost).filter {
             ($0.history.last?.published ?? 0) >= min(messages, Self.minMessages)
         }

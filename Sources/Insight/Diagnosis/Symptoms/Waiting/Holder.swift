@@ -97,7 +97,8 @@ struct Holder: Sendable {
         else { return nil }
         let hasFinishedNoneLately = channel.value(ago: channel.span)?.settled == finishedJobs
         guard hasFinishedNoneLately, let client = stall.consumer.client,
-            let connection = facts.observed.connections[client.connection], let age = facts.age(of: connection.info)
+            let connection = facts.observed.clients.connections[client.connection],
+            let age = facts.age(of: connection.info)
         else { return nil }
         // The finished jobs took up the time from connecting until the current job began.
         return Habit.jobMargin * (age - stall.seconds) / Double(finishedJobs)

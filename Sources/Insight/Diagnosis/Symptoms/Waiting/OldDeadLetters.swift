@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// A dead-letter queue holds messages that someone should look at, but no more are arriving.
 struct OldDeadLetters: ProblemRule {

@@ -13,9 +13,9 @@ struct OpenTransaction: ProblemRule {
     let acks: Int
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.uncommitted.sorted { $0.key < $1.key }.compactMap { name, counts in
+        facts.observed.clients.uncommitted.sorted { $0.key < $1.key }.compactMap { name, counts in
             // `openTime` needs the broker's counters to notice every commit.
-            guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info),
+            guard let channel = facts.observed.clients.channels[name], let client = facts.client(of: channel.info),
                 facts.hasCounters
             else { return nil }
             let openFor = openTime(counts, of: channel)
@@ -46,8 +46,9 @@ struct OpenTransaction: ProblemRule {
     /// first reading, so their age is unknown.
     static func doubts(in facts: Facts) -> [Doubt] {
         guard facts.hasCounters else { return [] }
-        return facts.observed.uncommitted.compactMap { name, counts in
-            guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info) else {
+        return facts.observed.clients.uncommitted.compactMap { name, counts in
+            guard let channel = facts.observed.clients.channels[name], let client = facts.client(of: channel.info)
+            else {
                 return nil
             }
             let wasOpenAtFirstLook = counts.span >= facts.observed.readingSpan(of: .channels)
@@ -59,8 +60,7 @@ struct OpenTransaction: ProblemRule {
     }
 
     /// For how long the channel has neither committed nor rolled back.
-    private static func openTime(_ uncommitted: Timeline<Int>, of channel: Observations.Tracked<ChannelInfo>) -> Seconds
-    {
+    private static func openTime(_ uncommitted: Timeline<Int>, of channel: Tracked<ChannelInfo>) -> Seconds {
         // Both a commit and a rollback make the uncommitted count fall.
         let sinceCountFell = uncommitted.notFallenFor
         // A commit also moves the channel's counters, because RabbitMQ counts publishes and acks once they are

@@ -1,4 +1,5 @@
 import WarrenManagementModel
+import WarrenTopology
 
 /// Messages are ready, and the queue has made no progress for longer than it usually pauses. Polling, or connecting
 /// from time to time, counts as progress. A redelivery does not.

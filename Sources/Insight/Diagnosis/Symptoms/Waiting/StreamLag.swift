@@ -20,7 +20,7 @@ struct StreamLag: ProblemRule {
     let retained: Int?
 
     static func find(in facts: Facts) -> [Detection] {
-        let slowestFirst = facts.observed.streamReaders.values.sorted { ($0.lag.last ?? 0) > ($1.lag.last ?? 0) }
+        let slowestFirst = facts.observed.streams.readers.values.sorted { ($0.lag.last ?? 0) > ($1.lag.last ?? 0) }
         return slowestFirst.compactMap { reader, lags, offsets in
             let subject = BrokerObject.queue(reader.queue)
             let cause = Self(

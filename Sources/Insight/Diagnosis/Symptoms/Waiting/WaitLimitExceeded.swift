@@ -1,6 +1,7 @@
 import WarrenBasics
 import WarrenManagementModel
 import WarrenPattern
+import WarrenTopology
 
 /// The user's limits on how long messages may wait.
 struct WaitLimits: Sendable {

@@ -1,6 +1,7 @@
 import Foundation
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// The messages of a queue wait and are not being finished. At least one of the signs below is set.
 struct WorkWaits: ProblemRule {

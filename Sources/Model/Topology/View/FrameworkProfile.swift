@@ -170,6 +170,11 @@ package struct FrameworkProfile: Sendable {
         return String(name.dropLast(suffix.count))
     }
 
+    /// The exact names of the exchanges that get the copies of failed messages.
+    package static let retryExchanges = (namesByPurpose[.retryExchange] ?? []).compactMap { entry -> String? in
+        if case .whole(let name) = entry.part { name } else { nil }
+    }
+
     /// The names that the scheduling queue of a queue may have.
     package static func schedulingQueues(of name: String) -> [String] {
         all.compactMap(\.schedulingSuffix).map { name + $0 }

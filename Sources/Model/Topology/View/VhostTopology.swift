@@ -1,48 +1,31 @@
 package import WarrenManagementModel
 
-/// The queues, exchanges and bindings of one virtual host at one moment.
+/// One vhost of a ``BrokerView``, in which queues and exchanges go by their names. It follows single messages.
 package final class VhostTopology: Sendable {
-    /// The maximum number of queues that are collected for the route of a dead letter.
-    private static let maxDeadLetterTargets = 100
-
     package let vhost: String
-    private let broker: EndpointCapabilities
-    private let routing: RoutingTable
-    /// The queues with their effective policy definitions.
-    private let queues: [ExactName: QueueInfo]
+    package let view: BrokerView
 
-    /// Creates the topology, and applies `policies` to the queues and exchanges by the rules of the broker's release.
-    package init(
+    private var broker: EndpointCapabilities { view.broker }
+    private var routing: RoutingTable { view.routing }
+
+    package init(_ vhost: String, in view: BrokerView) {
+        self.vhost = vhost
+        self.view = view
+    }
+
+    package convenience init(
         vhost: String, on broker: EndpointCapabilities, queues: [QueueInfo], exchanges: [ExchangeInfo],
         bindings: [BindingInfo], policies: [PolicyInfo]
     ) {
-        let index = PolicyIndex(policies, on: broker)
-        self.vhost = vhost
-        self.broker = broker
-        routing = RoutingTable(queues: queues.map(\.id), exchanges: exchanges, bindings: bindings, policies: index)
-        let ownQueues = queues.filter { $0.vhost.exact == vhost.exact }
-        self.queues = Dictionary(ownQueues.map { ($0.name.exact, index.applied(to: $0)) }) { _, last in last }
+        self.init(
+            vhost,
+            in: BrokerView(on: broker, queues: queues, exchanges: exchanges, bindings: bindings, policies: policies))
     }
 
-    /// Reads the lists of a virtual host concurrently, without statistics.
-    /// - Throws: If one of the lists cannot be read.
-    package static func read(_ vhost: String, at endpoint: any Inspecting) async throws(EndpointError) -> VhostTopology
-    {
-        let broker = try await endpoint.capabilities()
-        let (queues, exchanges, bindings) = try await concurrently { () throws(EndpointError) in
-            try await endpoint.everyQueue(vhost: vhost)
-        } and: { () throws(EndpointError) in
-            try await endpoint.everyExchange(vhost: vhost)
-        } and: { () throws(EndpointError) in
-            try await endpoint.bindings(.all(vhost: vhost))
-        }
-        // The policies are needed only to work out a queue's effective policy, or an exchange's alternate exchange.
-        let needsPolicies =
-            queues.contains { $0.effectivePolicyDefinition == nil } || exchanges.contains { $0.policy != nil }
-        return VhostTopology(
-            vhost: vhost, on: broker, queues: queues, exchanges: exchanges, bindings: bindings,
-            policies: needsPolicies ? try await endpoint.allPolicies(vhost: vhost) : [])
-    }
+    private func queue(_ name: ExactName) -> QueueInfo? { view.queues[QueueID(vhost: vhost, name: name.wrappedValue)] }
+
+    /// The most keys that a message may have in its `BCC` header.
+    package var maxBlindCopies: Int { broker.has(.limitsExtraKeys) ? 64 : .max }
 
     /// Whether its quorum queues hold a message back until the time that its publisher has set.
     package var schedulesMessages: Bool { broker.has(.scheduledMessages) }
@@ -52,7 +35,7 @@ package final class VhostTopology: Sendable {
 
     /// The rules by which a queue keeps, drops or dead-letters messages; nil if there is no such queue.
     package func behaviour(of queue: ExactName) -> QueueBehaviour? {
-        queues[queue].map { QueueBehaviour($0, on: broker, in: self) }
+        self.queue(queue).map { QueueBehaviour($0, on: broker, in: self) }
     }
 
     /// How a queue behaves under other policies than those that it was read with.
@@ -66,41 +49,12 @@ package final class VhostTopology: Sendable {
         return QueueBehaviour(policies.applied(to: queue), on: broker, in: self)
     }
 
-    /// Reads the vhost's policies and operator policies again, both at once.
-    package func currentPolicies(at endpoint: any Inspecting) async throws(EndpointError) -> [PolicyInfo] {
-        guard broker.hasPolicies else { return [] }
-        let (policies, operatorPolicies) = try await concurrently { () throws(EndpointError) in
-            try await endpoint.policies(vhost: vhost)
-        } and: { [vhost] () throws(EndpointError) in
-            try await endpoint.operatorPolicies(vhost: vhost)
-        }
-        return policies + operatorPolicies
-    }
-
     /// The exchanges that are bound to a queue and pass a message with these keys to it alone. Pass nil for any message.
     package func exchanges(leadingOnlyTo queue: String, keys: [RoutingKey]?) -> [String] {
         bindings(to: queue, isQueue: true).map(\.source).distinctNames.sorted().filter { name in
             let route = route(from: name, keys: keys)
             return exchange(name)?.internal != true && route.isExact && route.queues == [queue.exact]
         }
-    }
-
-    /// Like ``behaviour(of:)`` for queues that are emptied, with the releases of their members. Those that do not exist
-    /// are left out.
-    package func behaviours(ofSources names: [String], at endpoint: any Inspecting) async throws(EndpointError)
-        -> [ExactName: QueueBehaviour]
-    {
-        var nodesByMembers: [Set<String>: [NodeInfo]] = [:]
-        var behaviours: [ExactName: QueueBehaviour] = [:]
-        for queue in names.compactMap({ queues[$0.exact] }) {
-            let members = Set(queue.members ?? [])
-            if nodesByMembers[members] == nil {
-                nodesByMembers[members] = try await QueueBehaviour.nodesWithVersions(for: queue, at: endpoint)
-            }
-            behaviours[queue.name.exact] = QueueBehaviour(
-                queue, on: broker, nodes: nodesByMembers[members] ?? [], in: self)
-        }
-        return behaviours
     }
 
     /// The exchange with this name; nil if there is none. The default exchange may be missing too.
@@ -123,7 +77,7 @@ package final class VhostTopology: Sendable {
         var steps: Set<Route.Step> = []
         let route = Route(
             from: exchange, keys: ([key] + extraKeys).map { Array($0.utf8) }, headers: headers,
-            follow: { steps.insert($0) }, exchange: routingExchange, hasQueue: { queues[$0.exact] != nil })
+            follow: { steps.insert($0) }, exchange: routingExchange, hasQueue: { queue($0.exact) != nil })
         return (route, steps)
     }
 
@@ -143,14 +97,13 @@ package final class VhostTopology: Sendable {
 
     /// Where the dead letters of a queue go, for each key that they may have; nil if it has no dead-letter exchange.
     package func deadLetterRoutes(of name: String) -> (exchange: String, routes: [Route])? {
-        guard let rules = rules(of: name), let exchange = rules.deadLetterExchange else { return nil }
-        let routes = routing.deadLetterRoutes(
-            of: QueueID(vhost: vhost, name: name), exchange: exchange, key: rules.deadLetterKey,
-            limit: Self.maxDeadLetterTargets)
-        return (exchange, routes.map(\.route))
+        guard let queue = view[QueueID(vhost: vhost, name: name)], let exchange = queue.rules.deadLetterExchange else {
+            return nil
+        }
+        return (exchange, queue.deadLetterRoutes.map(\.route))
     }
 
-    package func rules(of name: String) -> QueueRules? { queues[name.exact].map { QueueRules($0, on: broker.traits) } }
+    package func rules(of name: String) -> QueueRules? { view[QueueID(vhost: vhost, name: name)]?.rules }
 
     /// The names of the queues whose dead letters certainly go to the queue `name`, in sorted order.
     package func deadLetterSources(of name: String) -> [String] {
@@ -276,7 +229,7 @@ package final class VhostTopology: Sendable {
             if let alternate = exchange.alternate { destinations.append(Object(name: alternate)) }
             for object in destinations { sources[object, default: []].append(Object(name: exchange.info.name)) }
         }
-        for queue in queues.values {
+        for queue in view.queues.values where queue.vhost.exact == vhost.exact {
             for destination in deadLetterDestinations(of: queue) {
                 sources[destination, default: []].append(Object(name: queue.name, isQueue: true))
             }
@@ -294,94 +247,5 @@ package final class VhostTopology: Sendable {
         // Without a dead-letter routing key, a message keeps the key with which it came into the queue.
         let namedQueues = deadLetterRoutes(of: queue.name)?.routes.flatMap(\.certainQueues) ?? []
         return namedQueues.filter { $0 != queue.name.exact }.map { Object(name: $0.wrappedValue, isQueue: true) }
-    }
-}
-
-extension QueueBehaviour {
-    /// Reads a queue that messages are taken from, with the releases of its members.
-    ///
-    /// `topology` is that of the queue's virtual host. If it is nil, the topology is read only when it is needed: if
-    /// the queue has a dead-letter exchange, or if incoming dead letters could exceed its delivery limit.
-    /// - Throws: ``EndpointError/notFound(_:)`` if there is no such queue, or the error of any other failed request.
-    package static func read(
-        _ id: QueueID, at endpoint: any Inspecting, in topology: VhostTopology? = nil
-    ) async throws(EndpointError) -> QueueBehaviour {
-        let broker = try await endpoint.capabilities()
-        var queue: QueueInfo
-        if let listedBehaviour = topology?.behaviour(of: id.name.exact) {
-            queue = listedBehaviour.queue
-        } else {
-            queue = try await readWithEffectivePolicy(id, at: endpoint, on: broker)
-        }
-        queue = try await ReadingPolicy.ignored(in: queue, at: endpoint)
-        let rules = QueueRules(queue, on: broker.traits)
-        // The hazards of overflow and deletion depend on the number of consumers, which only statistics include.
-        let needsConsumerCount = rules.dropsHead || rules.expires != nil || queue.autoDelete == true
-        if queue.consumers == nil, needsConsumerCount {
-            queue.consumers = try await endpoint.listedQueue(id, withStatistics: true).consumers
-        }
-        // Only the counts show the delayed messages, which no action can read.
-        let mayDelay = broker.has(.scheduledMessages) || rules["delayed-retry-type"] != nil
-        if queue.messages == nil, queue.type == .quorum, mayDelay {
-            let counted = try await endpoint.listedQueue(id, withStatistics: false)
-            queue.messages = counted.messages
-            queue.messagesReady = counted.messagesReady
-            queue.messagesUnacknowledged = counted.messagesUnacknowledged
-        }
-        let nodes = try await nodesWithVersions(for: queue, at: endpoint)
-        let behaviour = QueueBehaviour(queue, on: broker, nodes: nodes, in: topology)
-        guard topology == nil else { return behaviour }
-        // Brokers that count only lost connections towards the delivery limit, such as RabbitMQ 4.3, keep the delivery
-        // count of a dead letter, so it can arrive already over this queue's limit. Only the topology tells whether
-        // dead letters are routed here.
-        let mayGetDeadLettersOverLimit = behaviour.deliveryLimit?.counting == .lostConnections
-        let needsTopology = behaviour.hasDeadLetterExchange || mayGetDeadLettersOverLimit
-        guard needsTopology else { return behaviour }
-        return QueueBehaviour(queue, on: broker, nodes: nodes, in: try await .read(id.vhost, at: endpoint))
-    }
-
-    /// Reads a queue, and works out its effective policy if the broker does not report that.
-    static func readWithEffectivePolicy(
-        _ id: QueueID, at endpoint: any Inspecting, on broker: EndpointCapabilities
-    ) async throws(EndpointError) -> QueueInfo {
-        let queue = try await endpoint.listedQueue(id, withStatistics: false)
-        guard queue.effectivePolicyDefinition == nil else { return queue }
-        return PolicyIndex(try await endpoint.allPolicies(vhost: id.vhost), on: broker).applied(to: queue)
-    }
-
-    /// The cluster's nodes, with their versions where these are known. They tell which releases a quorum queue's
-    /// members run. Empty if the queue is not a RabbitMQ quorum queue, or the broker has only one node.
-    fileprivate static func nodesWithVersions(for queue: QueueInfo, at endpoint: any Inspecting)
-        async throws(EndpointError)
-        -> [NodeInfo]
-    {
-        let broker = try await endpoint.capabilities()
-        guard broker.has(.independentNodes), let members = queue.members, queue.type == .quorum else { return [] }
-        do throws(EndpointError) {
-            let nodes = try await endpoint.nodes()
-            if nodes.count == 1 { return [] }
-            // Without statistics the list has no releases.
-            if nodes.contains(where: { $0.version != nil }) { return nodes }
-        } catch .forbidden {
-            // Listing nodes requires the tag "monitoring". Without it, continue as if the list had no releases.
-        }
-        // Only the release of the node that serves the management API is known.
-        let answeringNode = try await endpoint.overview().node
-        return members.map { name in
-            var node = NodeInfo(name: name)
-            if name == answeringNode { node.version = broker.version }
-            return node
-        }
-    }
-}
-
-extension PolicyIndex {
-    /// The queue with its effective policy definition. If the broker did not report the definition, as in a list
-    /// without statistics, it is worked out from these policies.
-    package func applied(to queue: QueueInfo) -> QueueInfo {
-        guard queue.effectivePolicyDefinition == nil else { return queue }
-        var queue = queue
-        queue.effectivePolicyDefinition = strictestDefinition(of: queue)
-        return queue
     }
 }

@@ -1,0 +1,42 @@
+import WarrenBasics
+package import WarrenManagementModel
+
+/// What one answer shows of the cluster that gave it.
+package struct Responder: Hashable, Sendable, Codable {
+    /// A start time is computed from an uptime, so it can be off by this much if the broker is slow or reports rarely.
+    static let startTimeError: Seconds = 90
+
+    package var address = ""
+    /// RabbitMQ's `internal_cluster_id`, which is stored with the cluster's data; nil if it cannot be read.
+    package var clusterID: String?
+    let nodes: Set<String>
+    /// When each running node started; empty for a list without statistics.
+    private(set) var startTimes: [String: Seconds] = [:]
+
+    package init(nodes: [String]) { self.nodes = Set(nodes) }
+
+    package init(_ list: [NodeInfo], at now: Seconds) {
+        nodes = Set(list.map(\.name))
+        for node in list where node.running != false {
+            startTimes[node.name] = node.uptime.map { now - Seconds(milliseconds: $0) }
+        }
+    }
+
+    /// Whether the two have no node in common, or only nodes of the same names. A restart of all nodes looks like that
+    /// too. A node that has left its cluster and is still listed there does not.
+    package func isAnotherCluster(than other: Responder) -> Bool {
+        guard !nodes.isEmpty, !other.nodes.isEmpty else { return false }
+        guard nodes == other.nodes else { return nodes.isDisjoint(with: other.nodes) }
+        if let clusterID, let otherID = other.clusterID { return clusterID != otherID }
+        let shifts = startTimes.compactMap { node, start in other.startTimes[node].map { abs(start - $0) } }
+        return shifts.count == nodes.count && shifts.allSatisfy { $0 > Self.startTimeError }
+    }
+
+    /// Whether it is another cluster, or shows more of the same one.
+    package func tellsMore(than earlier: Responder) -> Bool {
+        if isAnotherCluster(than: earlier) { return true }
+        let addsStartTimes = earlier.startTimes.isEmpty && !startTimes.isEmpty
+        let addsID = earlier.clusterID == nil && clusterID != nil
+        return nodes != earlier.nodes || addsStartTimes || addsID
+    }
+}
