@@ -12,6 +12,7 @@ import WarrenRemote
 extension MessagesCommand {
     struct Convert: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
+            commandName: "convert",
             abstract: "Convert classic queues to quorum queues, with their bindings, settings and messages.",
             usage: "warren messages convert [<options>] <address> <queue> ...",
             discussion: """

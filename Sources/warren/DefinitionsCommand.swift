@@ -21,7 +21,7 @@ struct DefinitionsCommand: Subcommand {
 
     struct Export: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Write the definitions to a new file that only you can read.",
+            commandName: "export", abstract: "Write the definitions to a new file that only you can read.",
             usage: "warren definitions export [<options>] [<address> ...] <file>",
             discussion: "\(EndpointOptions.defaultAddressHelp) \(vhostHelp)")
         static let helpPage = HelpPage(
@@ -52,6 +52,7 @@ struct DefinitionsCommand: Subcommand {
 
     struct Diff: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
+            commandName: "diff",
             abstract: "List how a file or another broker differs from the broker. Exit code 1 if it differs.",
             usage: "warren definitions diff [<options>] [<address> ...] <file>",
             discussion: "\(EndpointOptions.defaultAddressHelp) \(vhostHelp)")
@@ -75,6 +76,7 @@ struct DefinitionsCommand: Subcommand {
 
     struct Import: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
+            commandName: "import",
             abstract: "List the differences, and import them with --yes. No definition is deleted.",
             usage: "warren definitions import [<options>] <address> ... <file>",
             discussion:

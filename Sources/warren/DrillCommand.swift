@@ -28,7 +28,8 @@ struct DrillCommand: Subcommand {
     private static let nameWidth = 12
 
     struct List: LoggingCommand {
-        static let configuration = CommandConfiguration(abstract: "List the drills and the claims they test.")
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "List the drills and the claims they test.")
         static let helpPage = HelpPage(examples: ["warren drill list": "the name and the claim of each drill"])
 
         @OptionGroup var logging: LogOptions

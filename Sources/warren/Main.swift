@@ -13,8 +13,7 @@ enum Main {
         let parsedCommand: any ParsableCommand
         do {
             try WarrenCommand.checkSubcommands(in: CommandLine.arguments.dropFirst())
-            parsedCommand = try WarrenCommand.parseAsRoot()
-            try refuseForeignOptions(of: type(of: parsedCommand))
+            parsedCommand = try parseNamedSubcommand() ?? parseWholeLine()
             try (parsedCommand as? any LoggingCommand)?.startLog()
         } catch {
             end(with: error)
@@ -32,6 +31,27 @@ enum Main {
         // `dispatchMain` would unblock all signals on this thread, so they would be delivered here or to the handlers
         // of curses, and never reach the screen. With a screen, this thread therefore only waits, with signals blocked.
         if opensScreen { commandEnded.wait() } else { runDispatchMain(until: commandEnded) }
+    }
+
+    /// Parses a line that begins with the names of a subcommand, which is much quicker than to go through all commands. Nil
+    /// for any other line, and for help and mistakes, whose texts need the whole tree.
+    private static func parseNamedSubcommand() -> (any ParsableCommand)? {
+        var command: any ParsableCommand.Type = WarrenCommand.self
+        var arguments = CommandLine.arguments.dropFirst()
+        while let child = command.configuration.subcommands.first(where: { $0.name == arguments.first }) {
+            command = child
+            arguments.removeFirst()
+        }
+        guard command.configuration.subcommands.isEmpty, command != ConsoleCommand.self,
+            let parsed = try? command.parseAsRoot(Array(arguments)), type(of: parsed) == command
+        else { return nil }
+        return parsed
+    }
+
+    private static func parseWholeLine() throws -> any ParsableCommand {
+        let command = try WarrenCommand.parseAsRoot()
+        try refuseForeignOptions(of: type(of: command))
+        return command
     }
 
     /// Throws if the command line has an option that the subcommand does not take.

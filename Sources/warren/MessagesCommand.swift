@@ -26,7 +26,7 @@ struct MessagesCommand: Subcommand {
 
     struct Save: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Write the ready messages to a JSON Lines file that only you can read.",
+            commandName: "save", abstract: "Write the ready messages to a JSON Lines file that only you can read.",
             usage: "warren messages save [<options>] <address> ... <queue> <file>",
             discussion:
                 "Without --take, the messages are held while they are saved, "
@@ -68,7 +68,7 @@ struct MessagesCommand: Subcommand {
 
     struct Restore: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Publish the messages of a file to a queue. The file is kept.",
+            commandName: "restore", abstract: "Publish the messages of a file to a queue. The file is kept.",
             usage: "warren messages restore [<options>] <address> <file> [<queue>]",
             discussion:
                 "A restore skips the lines that the same queue has already got from the file, unless you pass --from-line."
@@ -143,6 +143,7 @@ struct MessagesCommand: Subcommand {
 
     struct Move: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
+            commandName: "move",
             abstract: "Move the ready messages to another queue, on any broker, or back to where they failed.",
             usage: "warren messages move [<options>] <address> ... <queue> (--to <queue> | --to-origin)")
         static let helpPage = HelpPage(

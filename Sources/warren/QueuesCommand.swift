@@ -26,7 +26,7 @@ struct QueuesCommand: Subcommand {
 
     struct List: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Print the queues, the fullest first.",
+            commandName: "list", abstract: "Print the queues, the fullest first.",
             discussion: """
                 \(EndpointOptions.defaultAddressHelp)
 
@@ -77,7 +77,8 @@ struct QueuesCommand: Subcommand {
 
     struct Declare: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Declare queues.", usage: "warren queues declare [<options>] <address> <queue> ...",
+            commandName: "declare", abstract: "Declare queues.",
+            usage: "warren queues declare [<options>] <address> <queue> ...",
             discussion:
                 "A queue that exists with the same settings is left as it is. It asks first only if a new queue would change where messages go."
         )
@@ -154,7 +155,7 @@ struct QueuesCommand: Subcommand {
 
     struct Purge: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Delete the ready messages of queues.",
+            commandName: "purge", abstract: "Delete the ready messages of queues.",
             usage: "warren queues purge [<options>] <address> <queue> ...",
             discussion: """
                 It takes exact names in one vhost, never a filter. It says what each purge deletes and asks first. If one of \

@@ -127,11 +127,11 @@ extension EndpointOptions {
     /// Reads all queues of the chosen vhost, and only as much else as their columns need.
     func snapshotOfQueues() async throws -> Snapshot {
         let reads = SharedReads()
-        // The themes and keys are loaded while the broker answers.
         let display = try DisplayOptions.parse([])
-        let displaySettings = Task { try display.settings() }
+        // The panels are set up while the broker answers.
+        let displaySettings = Task { ConsoleSettings(themes: .plain) }
         return try await withEndpoint(sharing: reads, with: [.vhosts, .queues, .consumers]) { endpoint, target in
-            let settings = Self.snapshotSettings(try await displaySettings.value, for: target, display)
+            let settings = Self.snapshotSettings(await displaySettings.value, for: target, display)
             return try await SharedReads.use(reads) {
                 try await Snapshot.queues(at: endpoint, settings: settings, size: ConsoleSession.snapshotSize)
             }

@@ -1,3 +1,4 @@
+import Dispatch
 import NIOCore
 import Synchronization
 import WarrenManagementModel
@@ -18,6 +19,9 @@ final class ReplyCache: Sendable {
     /// How long a list of all queues is kept. Such lists are polled rarely, so they would otherwise expire between two
     /// requests. Keeping them takes little memory, because the caller holds the same items anyway.
     static let longLifetime = Duration.seconds(900)
+
+    /// How many objects one thread decodes at a time.
+    private static let objectsPerPart = 500
 
     private let entries = Mutex<[String: Entry]>([:])
 
@@ -42,45 +46,53 @@ final class ReplyCache: Sendable {
         }
         let lastItems = lastList?.items ?? []
         let lastIndexByHash = Dictionary(zip(lastEntry?.itemHashes ?? [], lastItems.indices)) { first, _ in first }
-        // Replace the unchanged objects with `null` so that the decoder skips them, then fill them in from the last
-        // list.
-        let unchangedRanges = zip(ranges, hashes).compactMap { range, hash in
-            lastIndexByHash[hash] == nil ? nil : range
+        let changedRanges = zip(ranges, hashes).compactMap { range, hash in lastIndexByHash[hash] == nil ? range : nil }
+        var changedItems = (Self.objects(at: changedRanges, in: body) as [Sent?]).makeIterator()
+        let items = hashes.compactMap { hash in
+            lastIndexByHash[hash].map { lastItems[$0] } ?? changedItems.next()?.map(convert)
         }
-        let changedList: RemoteList<Sent?>
-        do throws(EndpointError) {
-            changedList = try HTTPTransport.decode(
-                Self.replacingWithNull(unchangedRanges, in: body), what: request.resource)
-        } catch {
-            // This list is not cached, because its objects do not match their hashes.
-            guard let list: RemoteList<Sent> = Self.readableObjects(at: ranges, in: body) else { throw error }
-            return list.replacingItems(by: list.items.map(convert))
-        }
-        let items = zip(changedList.items, hashes).compactMap { sentItem, hash in
-            sentItem.map(convert) ?? lastIndexByHash[hash].map { lastItems[$0] }
-        }
-        guard items.count == hashes.count, items.count == changedList.items.count else {
-            // The byte ranges do not match the decoded items, so the reply is not a plain list of objects. Decode all
-            // of it, and do not cache it.
+
+        // What is left without the objects tells whether this is a page, and which.
+        let frame: RemoteList<Sent?>? = try? HTTPTransport.decode(
+            Self.replacingWithNull(ranges, in: body), what: request.resource)
+        guard let frame, frame.items.count == ranges.count, items.isEmpty == ranges.isEmpty else {
+            // The reply is no plain list of objects, or none of them can be read.
             let wholeList: RemoteList<Sent> = try HTTPTransport.decode(body, what: request.resource)
             return wholeList.replacingItems(by: wholeList.items.map(convert))
         }
-        let list = changedList.replacingItems(by: items)
-        keep(Entry(bodyHash: bodyHash, itemHashes: hashes, list: list), for: request.path, lifetime: lifetime)
+        var list = frame.replacingItems(by: items)
+        list.page.unreadableCount = ranges.count - items.count
+        // The hashes of a list with a gap would not match its objects.
+        if list.page.unreadableCount == 0 {
+            keep(Entry(bodyHash: bodyHash, itemHashes: hashes, list: list), for: request.path, lifetime: lifetime)
+        }
         return list
     }
 
-    /// Decodes each object alone, so that a bad one costs only itself. Nil if the reply is no list, or if none of its
-    /// objects can be read.
-    private static func readableObjects<Item>(at ranges: [Range<Int>], in body: ByteBuffer) -> RemoteList<Item>? {
-        let frame: RemoteList<Item?>? = try? HTTPTransport.decode(replacingWithNull(ranges, in: body), what: "a list")
-        let items = ranges.compactMap { range -> Item? in
-            let object = body.getSlice(at: body.readerIndex + range.lowerBound, length: range.count)
-            return object.flatMap { try? HTTPTransport.decodeObject($0, what: "an object") }
+    /// Decodes objects on all processors. One that cannot be decoded is nil.
+    private static func objects<Item: Decodable & Sendable>(at ranges: [Range<Int>], in body: ByteBuffer) -> [Item?] {
+        let parts = stride(from: 0, to: ranges.count, by: objectsPerPart).map { ranges[$0...].prefix(objectsPerPart) }
+        let decoded = Mutex([[Item?]](repeating: [], count: parts.count))
+        DispatchQueue.concurrentPerform(iterations: parts.count) { index in
+            let texts = parts[index].compactMap {
+                body.getSlice(at: body.readerIndex + $0.lowerBound, length: $0.count)
+            }
+            let items: [Item?] = objects(in: texts)
+            decoded.withLock { $0[index] = items }
         }
-        guard var list = frame?.replacingItems(by: items), !items.isEmpty else { return nil }
-        list.page.unreadableCount = ranges.count - items.count
-        return list
+        return decoded.withLock { $0.flatMap { $0 } }
+    }
+
+    /// Decodes the objects together, and each alone only if that fails.
+    private static func objects<Item: Decodable>(in texts: [ByteBuffer]) -> [Item?] {
+        var array = ByteBuffer(staticString: "[")
+        for (index, text) in texts.enumerated() {
+            if index > 0 { array.writeStaticString(",") }
+            array.writeImmutableBuffer(text)
+        }
+        array.writeStaticString("]")
+        if let items: [Item] = try? HTTPTransport.decode(array, what: "a list") { return items }
+        return texts.map { try? HTTPTransport.decodeObject($0, what: "an object") as Item }
     }
 
     /// Stores an entry with a new expiry time, and drops the entries that have expired.

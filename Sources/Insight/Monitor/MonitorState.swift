@@ -68,8 +68,6 @@ package struct MonitorState: Sendable {
     @Indirect package var clusterLog = ClusterLog()
     /// What the broker's health checks say. Recordings have only the problems that follow from it.
     package var health = HealthChecks()
-    /// Who gave the latest list of nodes. It changes only if that may be another cluster.
-    package var responder: Responder?
     /// How the clients and the leaders differ from the time before the last incident.
     package var aftermath = Aftermath()
     /// What the last probe has measured, also after its end; nil if none was started.

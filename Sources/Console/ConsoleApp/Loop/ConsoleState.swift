@@ -31,7 +31,7 @@ package struct ConsoleState: PanelContext {
     package var glyphs = GlyphSet.braille
 
     /// Whether this state is rendered for `warren snapshot` or similar output, which shows no key hints or selection.
-    package var isSnapshot = false {
+    package var isSnapshot: Bool {
         // Printed text lists every queue.
         didSet { updateList(of: .queues) }
     }
@@ -105,8 +105,12 @@ package struct ConsoleState: PanelContext {
     var selectedAt: Duration = .zero
     private var lastTicket = 0
 
-    package init(settings: ConsoleSettings, monitor: MonitorState, size: Size, panel: PanelID = .overview) {
+    package init(
+        settings: ConsoleSettings, monitor: MonitorState, size: Size, panel: PanelID = .overview,
+        isSnapshot: Bool = false
+    ) {
         self.settings = settings
+        self.isSnapshot = isSnapshot
         var writeGuard = WriteGuard(isReadOnly: settings.isReadOnly, lock: settings.lock)
         if settings.context?.isReadOnly == true { writeGuard.readOnlyContext = settings.context?.name }
         self.writeGuard = writeGuard

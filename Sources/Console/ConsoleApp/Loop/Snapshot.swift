@@ -68,6 +68,7 @@ package struct Snapshot: Sendable {
     ///
     /// - Throws: ``InvalidFilter`` if the filter cannot be parsed or applied.
     package func keepingQueues(matching filter: String) throws(InvalidFilter) -> Snapshot {
+        guard !filter.isEmpty else { return self }
         var state = state
         state.queues.filter = filter
         state.updateList(of: .queues)
@@ -178,8 +179,7 @@ extension Snapshot {
 
     /// Draws a panel from a state of the monitor. For the Events panel, it first loads the events of earlier runs.
     init(of monitor: MonitorState, settings: ConsoleSettings, size: Size, panel: PanelID = .queues) {
-        var state = ConsoleState(settings: settings, monitor: monitor, size: size, panel: panel)
-        state.isSnapshot = true
+        var state = ConsoleState(settings: settings, monitor: monitor, size: size, panel: panel, isSnapshot: true)
         if panel == .events { state.restore(settings.earlierEvents()) }
         self.init(state: state)
     }

@@ -48,6 +48,18 @@ package struct ThemeLibrary: Sendable {
         bringFirst(theme)
     }
 
+    /// One theme without colours, for text that is only printed. It takes no time to read the others.
+    package static let plain = ThemeLibrary()
+
+    private init() {
+        let look = ThemeColor(name: "default").map {
+            Theme.Look(foreground: $0, background: $0, isBold: false, isUnderlined: false)
+        }
+        let looks = Dictionary(uniqueKeysWithValues: ThemeRole.allCases.map { ($0, look) }).compactMapValues { $0 }
+        themes = [Theme(name: "plain", looks: looks)].compactMap { $0 }
+        isFirstRequested = false
+    }
+
     /// The theme after another one; after the last comes the first.
     package func theme(after name: String) -> Theme? {
         // If there is no theme of that name, continue with the first.

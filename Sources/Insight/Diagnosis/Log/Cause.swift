@@ -254,6 +254,8 @@ extension Problem {
 
         /// Whether this is a reported state of the broker or a node, rather than something inferred from figures. Such
         /// a problem ends as soon as it is no longer reported.
-        package var isOfCluster: Bool { [.brokerUnreachable, .nodeDown, .partition, .alarm].contains(self) }
+        package var isOfCluster: Bool {
+            [.brokerUnreachable, .twoBrokers, .nodeDown, .partition, .alarm].contains(self)
+        }
     }
 }

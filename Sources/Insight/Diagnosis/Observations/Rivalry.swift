@@ -1,15 +1,24 @@
 /// Finds clusters that answer in turns. One that takes the place of another is only its successor.
 struct Rivalry: Sendable {
-    /// A cluster must come back this often, because a rollback or a pause also brings one back.
-    private static let minComebacks = 2
+    private struct Turn {
+        var responder: Responder
+        let at: Seconds
+        /// How much it suggests that two clusters answer, from 0 to ``proof``.
+        var weight: Int
+    }
+
+    /// A cluster must come back twice, because a rollback or a pause also brings one back.
+    private static let proof = 2
+    /// Two addresses that answer within this time answer at once.
+    private static let moment: Seconds = 5
     /// A turn is forgotten after this time.
     private static let memory: Seconds = 120
 
-    private var turns: [(responder: Responder, at: Seconds, isComeback: Bool)] = []
+    private var turns: [Turn] = []
 
     /// The clusters that answer in turns, each once and ordered by address and node; empty if there is only one.
     var rivals: [Responder] {
-        guard turns.count(where: \.isComeback) >= Self.minComebacks else { return [] }
+        guard turns.map(\.weight).reduce(0, +) >= Self.proof else { return [] }
         var distinct: [Responder] = []
         for turn in turns.reversed() where distinct.allSatisfy(turn.responder.isAnotherCluster(than:)) {
             distinct.append(turn.responder)
@@ -29,11 +38,13 @@ struct Rivalry: Sendable {
             return
         }
         let isComeback = turns.contains { !responder.isAnotherCluster(than: $0.responder) }
-        turns.append((responder, now, isComeback))
+        let isAtOnce = turns.last.map { $0.responder.address != responder.address && now - $0.at < Self.moment } == true
+        let weightOfComeback = isComeback ? 1 : 0
+        turns.append(Turn(responder: responder, at: now, weight: isAtOnce ? Self.proof : weightOfComeback))
     }
 
     mutating func expire(at now: Seconds) {
         while turns.count > 1, now - turns[1].at > Self.memory { turns.removeFirst() }
-        if turns.count == 1 { turns[0].isComeback = false }
+        if turns.count == 1 { turns[0].weight = 0 }
     }
 }

@@ -57,6 +57,9 @@ struct ClusterWatch: Sendable {
     private var flowWatch = FlowWatch()
     private var uncountedFlows = UncountedFlows()
     private var formerLeaders = FormerLeaders()
+    private var lastResponder: Responder?
+    /// Who has given the latest lists of nodes, as far as that is news for the diagnosis. The caller takes them.
+    var newResponders: [Responder] = []
     /// When a node last reported the members of a queue.
     private var membersReadAt: Duration?
     /// What the broker reported about its product and capabilities while its first overview was stalled.
@@ -346,7 +349,7 @@ struct ClusterWatch: Sendable {
                 record(.heartbeat(heartbeat), by: node, during: askedAt...now, &state)
             }
         case .nodes(let nodes):
-            noteResponder(listing: nodes, at: question.endpoint, &state, at: now)
+            noteResponder(listing: nodes, at: question.endpoint, state, at: now)
             // The list of another cluster says nothing about this one.
             if isOfAnotherCluster(nodes, than: observer.cluster.nodes.map(\.name)) { return }
             let missedNodes = nodes.filter { $0.running == false }.map(\.name)
@@ -386,7 +389,7 @@ struct ClusterWatch: Sendable {
     private mutating func store(
         _ nodes: [NodeInfo], askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
     ) {
-        noteResponder(listing: nodes, at: contact.endpoint, &state, at: now)
+        noteResponder(listing: nodes, at: contact.endpoint, state, at: now)
         if isOfAnotherCluster(nodes, than: state.nodes.value?.map(\.name) ?? observer.cluster.nodes.map(\.name)) {
             forgetCluster(&state)
             advance(to: now, state)
@@ -409,14 +412,16 @@ struct ClusterWatch: Sendable {
     }
 
     /// Notes who has given a list of nodes, from which the diagnosis decides whether two clusters answer.
-    private func noteResponder(
-        listing nodes: [NodeInfo], at endpoint: Int, _ state: inout MonitorState, at now: Duration
+    private mutating func noteResponder(
+        listing nodes: [NodeInfo], at endpoint: Int, _ state: MonitorState, at now: Duration
     ) {
         guard state.capabilities?.listsAllNodes == true, state.endpoints.indices.contains(endpoint) else { return }
         var responder = Responder(nodes, at: now / .seconds(1))
         responder.address = state.endpoints[endpoint]
         responder.clusterID = nodeWatch.clusterID(at: endpoint)
-        if state.responder.map(responder.tellsMore(than:)) ?? true { state.responder = responder }
+        if let lastResponder, !responder.tellsMore(than: lastResponder) { return }
+        lastResponder = responder
+        newResponders.append(responder)
     }
 
     /// Merges a timeline that the broker has recorded into the cluster log, and updates the watch list from it.

@@ -93,6 +93,7 @@ struct MonitorCore: Sendable {
         // While the console is paused and no request is in flight, the cluster log's clock does not advance.
         if !demand.isPaused || !scheduler.inFlight.isEmpty { cluster.advance(to: now, store.state) }
         updateState(for: event, at: now)
+        for responder in exchange(&cluster.newResponders, with: []) { survey?.record(.responder(responder), at: now) }
 
         var plan = ClusterWatch.Plan()
         if !demand.isResting {

@@ -31,7 +31,7 @@ indirect enum Query: Hashable, Sendable {
     case survey(Source)
     /// One object, for the diagnosis.
     case object(DetailRequest)
-    /// Several queues with the samples that the broker has kept of them, in one request.
+    /// Several queues in one request, with their samples if the broker keeps any.
     case histories([QueueID])
 
     /// The query for all queues, on a broker whose queues fit on one page.
@@ -135,9 +135,14 @@ extension Query {
             return .readings([reading])
         case .object(let request): return .readings([try await request.read(at: endpoint)])
         case .histories(let ids):
-            let histories = try await (endpoint as? any Surveying)?.queuesWithPast(ids) ?? []
+            let readings: [(queue: QueueInfo, past: KeptCounters?)]
+            if try await endpoint.capabilities().has(.keptCounters), let source = endpoint as? any Surveying {
+                readings = try await source.queuesWithPast(ids)
+            } else {
+                readings = try await endpoint.reader.noting(ListGaps()).queues(ids, with: .statistics).map { ($0, nil) }
+            }
             // Leave out exclusive queues, so that they are then read individually. A batch does not name their owners.
-            return .readings(histories.filter { $0.queue.exclusive != true }.map { .queue($0.queue, past: $0.past) })
+            return .readings(readings.filter { $0.queue.exclusive != true }.map { .queue($0.queue, past: $0.past) })
         }
     }
 }

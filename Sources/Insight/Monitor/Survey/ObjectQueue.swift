@@ -18,6 +18,17 @@ struct ObjectQueue: Sendable {
     /// and on a closer broker it would save only milliseconds (`history.py` in the benchmarks).
     private static let minBatchRoundTrip = Duration.milliseconds(20)
 
+    /// One list of all queues is cheaper than a request for each of this share of them, and of at least this many.
+    private static let minListed = (share: 0.1, count: 100)
+
+    /// How waiting queues can be read together.
+    enum Batching {
+        /// By a filtered list with their samples, from this many on. See ``minBatchSize(roundTrip:queueCount:)``.
+        case samples(minCount: Int)
+        /// By the list of all queues, on a broker that keeps no samples.
+        case list(queueCount: Int)
+    }
+
     /// The queries that have been passed to the scheduler.
     private(set) var admitted: [Query] = []
     /// The requests that have not been passed to the scheduler yet, the most urgent first.
@@ -55,14 +66,12 @@ struct ObjectQueue: Sendable {
     /// Refills the budget for the broker's time, and moves waiting requests to `admitted` while there is room and
     /// budget.
     ///
-    /// - Parameters:
-    ///   - minBatchSize: See ``minBatchSize(roundTrip:queueCount:)``.
-    ///   - isRationed: Whether the requests use up the budget.
-    mutating func admit(minBatchSize: Int?, isRationed: Bool, at now: Duration) {
+    /// - Parameter isRationed: Whether the requests use up the budget.
+    mutating func admit(batching: Batching?, isRationed: Bool, at now: Duration) {
         let elapsedSeconds = (now - creditedAt) / .seconds(1)
         credit = min(Self.allowance.max, credit + elapsedSeconds * Self.allowance.perSecond)
         creditedAt = now
-        while admitted.count < Self.maxAdmitted, credit > 0, let query = takeNext(minBatchSize: minBatchSize) {
+        while admitted.count < Self.maxAdmitted, credit > 0, let query = takeNext(batching) {
             admitted.append(query)
             if isRationed { credit -= Self.cost(of: query) }
         }
@@ -78,8 +87,9 @@ struct ObjectQueue: Sendable {
     mutating func finish(_ query: Query, with readings: [Reading]) {
         admitted.removeAll { $0 == query }
         guard case .histories(let requestedIDs) = query else { return }
-        var missingIDs = requestedIDs
-        for case .queue(let queue, _) in readings { missingIDs.removeAll { $0 == queue.id } }
+        var answeredIDs: Set<QueueID> = []
+        for case .queue(let queue, _) in readings { answeredIDs.insert(queue.id) }
+        let missingIDs = requestedIDs.filter { !answeredIDs.contains($0) }
         missingFromBatches.formUnion(missingIDs)
         waiting.insert(contentsOf: missingIDs.map(DetailRequest.queue), at: waiting.startIndex)
     }
@@ -92,17 +102,27 @@ struct ObjectQueue: Sendable {
 
     /// Removes the next query to send from the waiting requests. It is a batch if the most urgent request is for a
     /// queue and enough other queues are waiting too, and otherwise a single request.
-    private mutating func takeNext(minBatchSize: Int?) -> Query? {
+    private mutating func takeNext(_ batching: Batching?) -> Query? {
         let isQueueNext = waiting.first.flatMap(batchableQueue) != nil
-        if let minBatchSize, isQueueNext {
-            let ids = BrokerReader.firstBatch(of: waiting.compactMap(batchableQueue))
-            if ids.count >= minBatchSize {
-                let batchedRequests = Set(ids.map(DetailRequest.queue))
-                waiting.removeAll(where: batchedRequests.contains)
-                return .histories(ids)
-            }
+        guard isQueueNext, let batching, let ids = nextBatch(batching) else {
+            return waiting.popFirst().map(Query.object)
         }
-        return waiting.popFirst().map(Query.object)
+        let batchedRequests = Set(ids.map(DetailRequest.queue))
+        waiting.removeAll(where: batchedRequests.contains)
+        return .histories(ids)
+    }
+
+    /// Nil if too few queues are waiting.
+    private func nextBatch(_ batching: Batching) -> [QueueID]? {
+        switch batching {
+        case .samples(let minCount):
+            let ids = BrokerReader.firstBatch(of: waiting.lazy.compactMap(batchableQueue))
+            return ids.count >= minCount ? ids : nil
+        case .list(let queueCount):
+            let minCount = max(Self.minListed.count, Int(Double(queueCount) * Self.minListed.share))
+            let ids = waiting.count >= minCount ? waiting.compactMap(batchableQueue) : []
+            return ids.count >= minCount ? ids : nil
+        }
     }
 
     /// The queue that a request is for; nil for any other request, and for a queue that an earlier batch did not

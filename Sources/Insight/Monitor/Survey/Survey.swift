@@ -70,7 +70,6 @@ struct Survey: Sendable {
     private var nodes: [NodeReport]?
     private var nodesError: EndpointError?
     private var health = HealthChecks()
-    private var responder: Responder?
     private var overdue: [Source] = []
     private var rationed: [Source: Int] = [:]
     private var backlogs: [Backlog] = []
@@ -128,12 +127,18 @@ struct Survey: Sendable {
     /// Admits as many waiting requests for individual objects as the budget allows, and returns a need for each
     /// admitted request. `roundTrip` and `queueCount` decide whether queues are read in batches.
     mutating func objectNeeds(roundTrip: Duration, queueCount: Int, at now: Duration) -> [Need] {
-        // A batch fetches stored samples, but no consumers. These must then come from their own list.
-        let canUseBatches = diagnosis.canAskForSamples && !diagnosis.lacksConsumers
-        let minBatchSize =
-            canUseBatches ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
+        var batching: ObjectQueue.Batching?
+        if diagnosis.canAskForSamples {
+            batching = ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount).map {
+                .samples(minCount: $0)
+            }
+        } else if options.isHurried, profile?.capabilities.has(.keptCounters) == false {
+            batching = .list(queueCount: queueCount)
+        }
+        // A batch has no consumers. These must then come from their own list.
+        if diagnosis.lacksConsumers { batching = nil }
         // Round the time down, so that the budget is refilled only once per tick.
-        objects.admit(minBatchSize: minBatchSize, isRationed: !options.isHurried, at: now.rounded(.down, to: tick))
+        objects.admit(batching: batching, isRationed: !options.isHurried, at: now.rounded(.down, to: tick))
         return objects.admitted.map { Need(query: $0, priority: .background, pace: nil) }
     }
 
@@ -329,10 +334,6 @@ struct Survey: Sendable {
         let previousFailure = exchange(&contactFailure, with: failure)
         if failure != previousFailure { record(.contact(failure: failure), at: now) }
         if exchange(&health, with: state.health) != state.health { record(.health(state.health), at: now) }
-        if let current = state.responder, exchange(&responder, with: current) != current {
-            record(.responder(current), at: now)
-        }
-
         let reports = state.nodeReports
         // Report an error of the node list only if the broker itself has answered with it.
         let error = state.nodes.error.flatMap { $0.isUnanswered ? nil : $0 }
