@@ -92,7 +92,7 @@ import WarrenTestSupport
             default: .json("[]")
             }
         }) { endpoint, _ in
-            let result = await Result { try await endpoint.allPolicies(vhost: nil) }
+            let result = await Result { try await endpoint.reader.policies(in: nil) }
             let areAbsent = status == 404 && path == "/api/operator-policies"
             #expect((try? result.get()) == (areAbsent ? [] : nil))
         }
@@ -715,7 +715,10 @@ import WarrenTestSupport
         _ request: ScriptedServer.Request, _ fields: String = #""auto_delete": false"#
     ) -> ScriptedServer.Reply {
         if request.line.hasSuffix("overview") { return .json(rabbit) }
-        guard request.line.hasPrefix("GET /api/queues/%2F?") else { return .json("[]") }
+        if let name = request.line.firstMatch(of: /GET .api.queues.%2F.(\w+)/)?.1, !request.line.contains("%2F?") {
+            return .json(#"{"vhost": "/", "name": "\#(name)", \#(fields)}"#)
+        }
+        guard request.line.hasPrefix("GET /api/queues/%2F") else { return .json("[]") }
         return .json(#"[{"vhost": "/", "name": "here", \#(fields)}, {"vhost": "/", "name": "there", \#(fields)}]"#)
     }
 
@@ -751,7 +754,7 @@ import WarrenTestSupport
             let error = await failure { () async throws(EndpointError) in
                 try await ShovelMover(endpoints: [endpoint]).move(Self.wholeQueue, at: endpoint) { _ in }
             }
-            #expect(error?.message.hasPrefix("the move did not begin: since RabbitMQ 4.4.1, only an admin") == true)
+            #expect(error?.message.hasPrefix("the move did not begin: on RabbitMQ 4.4.1, only an admin") == true)
         }
     }
 

@@ -48,7 +48,7 @@ struct BrokerProofTests {
                 try await mover.provenAddresses(in: nil, at: shown.endpoint)
             }
             #expect(try await other.ready("old") == 3)
-            #expect(try await other.endpoint.everyQueue(vhost: nil).map(\.name).sorted() == ["new", "old"])
+            #expect(try await other.endpoint.reader.queues(in: nil).map(\.name).sorted() == ["new", "old"])
         }
     }
 

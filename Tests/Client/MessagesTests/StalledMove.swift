@@ -55,13 +55,13 @@ extension ConnectedBroker {
     /// Waits until the test's own connection is the only one.
     func waitForOtherConnectionsToClose() async throws {
         try await eventually("the end of the other connections") {
-            try await endpoint.everyConnection(vhost: nil).count == 1 ? true : nil
+            try await endpoint.reader.connections(in: nil).count == 1 ? true : nil
         }
     }
 
     /// Only the mover gives its connections a name.
     private func moverConnections() async throws -> [String] {
-        let all = try await endpoint.everyConnection(vhost: nil)
+        let all = try await endpoint.reader.connections(in: nil)
         return all.filter { $0.clientProperties["connection_name"] != nil }.map(\.name)
     }
 }

@@ -277,7 +277,7 @@ private struct Walk {
             await headless.press([.escape])
             // A RabbitMQ 4.3 that is too busy to delete the queue in time may nack the next publish.
             try await eventually("the end of the tail's queue") { [endpoint = headless.client.endpoint] in
-                try await endpoint.everyQueue(vhost: "/").contains { $0.exclusive == true } ? nil : true
+                try await endpoint.reader.queues(in: "/").contains { $0.exclusive == true } ? nil : true
             }
         case .faultMenu:
             try await headless.wait(for: "a node that is down") { !$0.monitor.cluster.nodes.allSatisfy(\.isServing) }

@@ -36,7 +36,7 @@ struct RouteTesterTests {
         }
         let url = try EndpointURL(try #require(broker.managementURL))
         let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]), limits: .patient)
-        let topology = try await VhostTopology.read("/", at: endpoint)
+        let topology = try await endpoint.reader.topology(of: "/")
         if unknownType != nil { #expect(!topology.trace(from: "plugin", key: "", headers: [:]).route.isExact) }
 
         var routed = 0

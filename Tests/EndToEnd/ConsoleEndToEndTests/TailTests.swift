@@ -112,7 +112,7 @@ struct TailTests {
         #expect(publisher.answers.withLock { $0.returned } == 2)
         await headless.press([.escape])
         try await eventually("the end of the temporary queue") {
-            try await endpoint.everyQueue(vhost: "/").map(\.name).sorted() == ["dead", "real"] ? true : nil
+            try await endpoint.reader.queues(in: "/").map(\.name).sorted() == ["dead", "real"] ? true : nil
         }
     }
 
@@ -150,7 +150,7 @@ struct TailTests {
                 let pressedAt = ContinuousClock.now
                 try terminal.press(key)
                 try await eventually("the end of the temporary queue") {
-                    try await endpoint.everyQueue(vhost: "/").contains { $0.exclusive == true } ? nil : true
+                    try await endpoint.reader.queues(in: "/").contains { $0.exclusive == true } ? nil : true
                 }
                 withExtendedLifetime(terminal) {}
                 // After two seconds the console leaves the queue to the broker, as the guide says.

@@ -46,7 +46,7 @@ struct FixTests {
             try await plot.declare("a.(b|é)*", QueueSettings(arguments: ["x-max-length": 5]))
             for other in ["axb", "a.b", "a.(b|é)*2"] { try await plot.declare(other) }
             for change in try await changes(of: .dropHead, in: plot) { try await change.send(to: plot.endpoint) }
-            let changed = try await plot.endpoint.everyQueue(vhost: "shop").filter { $0.policy != nil }
+            let changed = try await plot.endpoint.reader.queues(in: "shop").filter { $0.policy != nil }
             #expect(changed.map(\.name) == ["a.(b|é)*"])
         }
     }

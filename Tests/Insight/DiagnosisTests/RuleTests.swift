@@ -781,10 +781,10 @@ func everyKind() {
     let named = Set(situations.compactMap { $0.alarm?.split(separator: " ")[1] })
     // Old dead letters are no alarm, and each sign of repeated work has a cause.
     // `MonitorTests` has lost followers and a stopped vhost, from recorded answers.
-    // `ChangeTests` has a replaced node, and `AgeTests` the wait limit.
+    // `ChangeTests` has a replaced node, `IdentityTests` two brokers, and `AgeTests` the wait limit.
     #expect(
         Problem.Kind.allCases.filter { !named.contains($0.rawValue[...]) } == [
-            .nodeReplaced, .followersLost, .vhostDown, .waitLimitExceeded, .oldDeadLetters, .workRepeats,
+            .twoBrokers, .nodeReplaced, .followersLost, .vhostDown, .waitLimitExceeded, .oldDeadLetters, .workRepeats,
         ])
 }
 

@@ -24,7 +24,7 @@ struct Scene {
     let time: Int
     var nodes = [NodeReport(Scene.node("mq-1"), state: .running)]
     var overview: Fields = ["node": "mq-1", "message_stats": .object(["publish": 0])]
-    var clusterID = "first"
+    var clusterID: String? = "first"
     var vhostCounts: [String: Int] = [:]
     var policies: [PolicyInfo] = []
     /// They replace the empty lists that a scene has otherwise, and may be failures.
@@ -195,7 +195,9 @@ struct Scene {
             if case .resources = reading { return nil }
             return reading.source
         }
-        return own.filter { !replaced.contains($0.source) } + readings + [.clusterID(clusterID)]
+        return own.filter { !replaced.contains($0.source) } + readings + [
+            clusterID.map(Reading.clusterID) ?? .unanswered(.clusterID)
+        ]
     }
 }
 

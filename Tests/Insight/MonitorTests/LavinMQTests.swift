@@ -83,7 +83,7 @@ struct LavinMQTests {
                 Set(findings.filter { $0.rule == .dropHead }.map(\.subject.id.name)).isSuperset(of: ["cap", "cap2"]))
             let blameless = ["amq.delayed-later", "later", "withae"]
             #expect(findings.filter { blameless.contains($0.subject.id.name) && $0.severity > .note }.map(\.loss) == [])
-            let exchanges = try await endpoint.everyExchange(vhost: nil)
+            let exchanges = try await endpoint.reader.exchanges(in: nil)
             #expect(exchanges.first { $0.name == "withae" }?.alternateExchange == "ae")
         }
     }
@@ -93,9 +93,9 @@ struct LavinMQTests {
         try await withEndpoint("situations") { endpoint in
             let queues = try await endpoint.queues(QueuePageRequest()).items
             #expect(Set(queues.map(\.node)) == ["mq-0"])
-            let names = try await endpoint.everyExchange(vhost: nil).map(\.name)
+            let names = try await endpoint.reader.exchanges(in: nil).map(\.name)
             #expect(names.contains("") && !names.contains("amq.default"))
-            let stats = try await endpoint.everyChannel(vhost: nil).compactMap(\.messageStats)
+            let stats = try await endpoint.reader.channels(in: nil).compactMap(\.messageStats)
             #expect(stats.contains { $0.dropUnroutable != nil } && stats.allSatisfy { $0.returnUnroutable == nil })
         }
     }

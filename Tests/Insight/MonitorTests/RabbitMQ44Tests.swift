@@ -36,6 +36,27 @@ struct RabbitMQ44Tests {
         #expect(replay.raised.isEmpty && replay.check().health == .healthy)
     }
 
+    @Test("the release 4.4.2 is healthy, and gets a grade from the audit")
+    func release() async throws {
+        let answers = try RecordedAnswers("rabbitmq-4.4/panels-4.4.2")
+        let replay = try await Replay(wallClock: 2e9) { answers.answer(to: $0, at: $1) }.run(until: 8)
+        #expect(replay.state.capabilities?.version == "4.4.2" && replay.raised.isEmpty)
+        let report = AuditReport(try await BrokerSnapshot.read(replay.endpoint))
+        #expect(report.grade != nil && report.grades.count == 5)
+    }
+
+    @Test("a queue whose samples the broker refuses gets no A")
+    func refusedSamples() async throws {
+        let answers = try RecordedAnswers("rabbitmq-4.4/scheduled", "rabbitmq-4.4/panels")
+        let replay = try Replay { path, _ in
+            path.hasPrefix("queues") && path.contains("lengths_age") ? .refused : answers.answer(to: path, at: 385)
+        }
+        defer { withExtendedLifetime(replay) {} }
+        let report = AuditReport(try await BrokerSnapshot.read(replay.endpoint))
+        #expect(report.grade == nil && !report.grades.values.contains(.a))
+        #expect(report.remarks.contains { $0.hasPrefix("Lost messages were not counted") })
+    }
+
     @Test("scheduled messages are neither waiting nor lost, and hide no trouble")
     func scheduled() async throws {
         let replay = try await replay("scheduled", until: 385)

@@ -39,12 +39,12 @@ struct DrillTests {
         watch.cancel()
         #expect(try await cluster.faults().nodes.allSatisfy { $0.state == .running })
         // The exclusive queue that names a node goes a moment after its connection. Every other is gone already.
-        #expect(try await cluster.endpoint.everyQueue(vhost: nil).filter { $0.exclusive != true }.map(\.name) == [])
+        #expect(try await cluster.endpoint.reader.queues(in: nil).filter { $0.exclusive != true }.map(\.name) == [])
         try await eventually("the end of the exclusive queues") {
-            try await cluster.endpoint.everyQueue(vhost: nil).isEmpty ? true : nil
+            try await cluster.endpoint.reader.queues(in: nil).isEmpty ? true : nil
         }
 
-        #expect(try await cluster.endpoint.everyExchange(vhost: nil).allSatisfy { !$0.name.hasPrefix("warren") })
+        #expect(try await cluster.endpoint.reader.exchanges(in: nil).allSatisfy { !$0.name.hasPrefix("warren") })
         #expect(try await cluster.endpoint.policies(vhost: nil) == policies)
         try await cluster.stop()
         return report
@@ -77,7 +77,7 @@ struct DrillTests {
 
         private func purgeIfWhole() async throws -> Bool? {
             guard try await endpoint.nodes().allSatisfy({ $0.running == true }) else { return nil }
-            for queue in try await endpoint.everyQueue(vhost: nil) {
+            for queue in try await endpoint.reader.queues(in: nil) {
                 _ = try await endpoint.purgeQueue(vhost: queue.vhost, name: queue.name)
             }
             return true
@@ -167,7 +167,7 @@ struct DrillTests {
         func crash(_ node: DrillNode) async throws {
             if try await endpoint.nodes().allSatisfy({ $0.running == true }) {
                 let thief = try await DrillClient(DrillNode(index: 0, name: "", uri: uri))
-                try await thief.consume(try await endpoint.everyQueue(vhost: nil)[0].name, acks: .automatic)
+                try await thief.consume(try await endpoint.reader.queues(in: nil)[0].name, acks: .automatic)
                 _ = try await thief.takeDeliveries(atLeast: 100, waitingFor: "the loot")
                 await thief.close()
             }

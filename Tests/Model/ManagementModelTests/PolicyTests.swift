@@ -44,14 +44,27 @@ import WarrenManagementModel
             ("max-length", 5, 9, 5), ("max-length", 9, 5, 5), ("delivery-limit", -1, 5, 5),
             ("delivery-limit", 5, -1, 5),
             ("target-group-size", 3, 1, 3), ("target-group-size", 1, 3, 3), ("queue-version", 1, 2, 2),
-            ("queue-version", 2, 1, 1),
+            ("queue-version", 2, 1, 1), ("ha-params", 3, 2, 3), ("ha-params", 2, 3, 3),
+            ("delayed-retry-min", 500, 100, 500), ("delayed-retry-min", 100, 500, 500),
         ])
     func merging(setting: String, own: Int, limit: Int, holds: Int) {
         let policies = [
             policy("p", [setting: .integer(own)]), policy("o", [setting: .integer(limit)], isOperator: true),
         ]
+        let isOfMirrors = setting == "ha-params"
+        let choice = PolicyIndex(policies, on: isOfMirrors ? Self.old : Self.new).choice(
+            for: queue(isOfMirrors ? "classic" : "quorum"))
+        #expect(choice.definition == [setting: .integer(holds)])
+    }
+
+    @Test(
+        "up to 3.13, a policy's expiry beats the shorter one of a quorum queue's argument",
+        arguments: [("3.13.7", 9_000), ("4.0.5", 1_000)])
+    func quorumExpiry(version: String, holds: Int) {
+        let broker = BrokerTraits(.rabbitMQ, version: version)
         #expect(
-            PolicyIndex(policies, on: Self.new).choice(for: queue("quorum")).definition == [setting: .integer(holds)])
+            QueueRules(type: .quorum, arguments: ["x-expires": 1_000], policy: ["expires": 9_000], on: broker).expires
+                == holds)
     }
 
     @Test("only the highest operator policy that fits the queue holds, and one that cannot be read may hold too")

@@ -49,7 +49,7 @@ extension OneAtATime {
                 for endpoint in [cluster.endpoint(of: 1), cluster.endpoint] {
                     let starting = EndpointError.unreachable(
                         endpoint.address, reason: "the node is starting, and waits for a majority")
-                    await #expect(throws: starting) { try await endpoint.everyQueue(vhost: nil) }
+                    await #expect(throws: starting) { try await endpoint.reader.queues(in: nil) }
                     await #expect(throws: starting) { try await endpoint.queue(vhost: "/", name: "q") }
                     await #expect(throws: starting) { try await endpoint.overview() }
                     await #expect(throws: starting) { try await endpoint.policies(vhost: nil) }
@@ -58,7 +58,7 @@ extension OneAtATime {
                     #expect(try await !endpoint.condition().isServing)
                 }
                 try await cluster.inject(.restart, 2)
-                let queues = try await eventually("an answer") { try? await cluster.endpoint.everyQueue(vhost: nil) }
+                let queues = try await eventually("an answer") { try? await cluster.endpoint.reader.queues(in: nil) }
                 #expect(queues.map(\.name) == ["q"])
             }
         }
@@ -74,12 +74,12 @@ extension OneAtATime {
                 }
                 let endpoints = [cluster.endpoint(of: 2), cluster.endpoint]
                 for endpoint in endpoints {
-                    #expect(try await endpoint.everyExchange(vhost: nil).contains { $0.name == "later" })
+                    #expect(try await endpoint.reader.exchanges(in: nil).contains { $0.name == "later" })
                 }
                 try await cluster.inject(.restart, 1)
                 for endpoint in endpoints {
-                    #expect(try await endpoint.everyExchange(vhost: nil).contains { $0.name == "later" })
-                    #expect(try await endpoint.everyQueue(vhost: nil).map(\.state) == ["down"])
+                    #expect(try await endpoint.reader.exchanges(in: nil).contains { $0.name == "later" })
+                    #expect(try await endpoint.reader.queues(in: nil).map(\.state) == ["down"])
                     #expect(try await endpoint.queue(vhost: "/", name: "q").state == "down")
                 }
                 await #expect(throws: EndpointError.self) { try await cluster.endpoint(of: 1).definitions(vhost: nil) }

@@ -257,7 +257,7 @@ private struct TopologyRun {
             }
         }
         // With statistics the list may still have the policy from before the last step.
-        let refusing = try await endpoint.everyQueue(vhost: topology.vhost).filter { [expected] in
+        let refusing = try await endpoint.reader.queues(in: topology.vhost).filter { [expected] in
             let rules = QueueRules($0, on: .unknown)
             return reached.contains($0.name) && rules.refusesWhenFull
                 && expected.queues[$0.name]?.ready ?? 0 >= rules.maxLength ?? .max
@@ -392,7 +392,7 @@ private struct TopologyRun {
     /// The change itself ends the client's consumers, and returns their messages.
     private mutating func disconnect(deletesUser: Bool) async throws {
         guard let client = rng.pick(expected.clients.keys.sorted()),
-            let connection = try await endpoint.everyConnection(vhost: topology.vhost).first(where: {
+            let connection = try await endpoint.reader.connections(in: topology.vhost).first(where: {
                 $0.user == client
             })
         else { return }

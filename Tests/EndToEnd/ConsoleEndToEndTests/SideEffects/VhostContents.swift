@@ -37,7 +37,7 @@ struct VhostContents: Equatable, Sendable {
     init(_ vhost: String, at endpoint: any Inspecting, expecting expected: VhostContents) async throws {
         self = expected
         queues = Dictionary(
-            try await endpoint.everyQueue(vhost: vhost, withStatistics: true).map {
+            try await endpoint.reader.queues(in: vhost, with: .statistics).map {
                 let queue = Queue(
                     ready: $0.messagesReady, unacked: $0.messagesUnacknowledged, consumers: $0.consumers,
                     isExclusive: $0.exclusive == true)
@@ -46,14 +46,14 @@ struct VhostContents: Equatable, Sendable {
         ) { $1 }
         guard queues == expected.queues else { return }
         exchanges = Set(
-            try await endpoint.everyExchange(vhost: vhost).map(\.name).filter { !$0.isEmpty && !$0.hasPrefix("amq.") })
+            try await endpoint.reader.exchanges(in: vhost).map(\.name).filter { !$0.isEmpty && !$0.hasPrefix("amq.") })
         bindings = Set(try await endpoint.bindings(.all(vhost: vhost)).filter { !$0.source.isEmpty }.map(\.withoutKey))
-        policies = Set(try await endpoint.allPolicies(vhost: vhost))
+        policies = Set(try await endpoint.reader.policies(in: vhost))
         // RabbitMQ may go on listing the consumers of a deleted queue.
         let consumed = Set(queues.filter { $0.value.consumers != 0 }.keys)
         let consumers = try await endpoint.consumers(vhost: vhost).filter { consumed.contains($0.queue?.name ?? "") }
         clients = [:]
-        for connection in try await endpoint.everyConnection(vhost: vhost) {
+        for connection in try await endpoint.reader.connections(in: vhost) {
             let own = consumers.filter { $0.channelDetails?.connectionName == connection.name }
             clients[connection.user ?? ""] = Set(own.compactMap(\.queue?.name))
         }
