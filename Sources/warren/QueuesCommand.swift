@@ -175,7 +175,7 @@ struct QueuesCommand: Subcommand {
 
         func run() async throws {
             try await change.run(on: words, asksAlways: true) { ids, _, target in
-                guard keepCopy else { return ids.map(ChangeOrder.purgeQueue) }
+                guard keepCopy else { return ids.map { .purgeQueue($0, isReviewed: change.dryRun || !change.yes) } }
                 if target.context?.allowsCopies == false {
                     throw Failure("the context does not allow copies of messages", .no)
                 }

@@ -209,8 +209,9 @@ extension RemoteEndpoint {
     ) async throws(EndpointError) -> Page<Item> {
         let list: RemoteList<Item> = try await getList(
             kind.path(in: request.vhost) + request.query, kind.title(in: request.vhost), tag: kind.tag)
-        guard !list.isPaged else { return list.page }
-        return request.page(of: list.items, name: name, vhost: vhostOf)
+        var page = list.isPaged ? list.page : request.page(of: list.items, name: name, vhost: vhostOf)
+        page.unreadableCount = list.page.unreadableCount
+        return page
     }
 }
 

@@ -28,17 +28,18 @@ extension RemoteEndpoint {
     ) async throws(EndpointError) -> RemoteList<Item> {
         let list: RemoteList<Item> = try await getList(path, resource, tag: tag, lifetime: lifetime)
         guard !list.isPaged, list.page.itemCount + list.page.unreadableCount == Self.cutLength else { return list }
-        let isKnownToCut = try await capabilities().has(.cutsUnpagedLists)
-        let separator = path.contains("?") ? "&" : "?"
-        let pages = try await Pager.readAll("objects", id: Self.identity) {
-            number, size throws(EndpointError) -> Page<Item> in
-            let part: RemoteList<Item> = try await getList(
-                path + separator + "page=\(number)&page_size=\(size)", resource, tag: tag, lifetime: .zero)
-            // RabbitMQ has no pages of some lists, and sends them whole.
-            guard part.isPaged || !isKnownToCut else {
-                throw .malformed("\(resource) may be cut off after \(Self.cutLength.grouped) entries")
-            }
-            return part.page
+        func page(_ number: Int, _ size: Int) async throws(EndpointError) -> RemoteList<Item> {
+            let query = (path.contains("?") ? "&" : "?") + "page=\(number)&page_size=\(size)"
+            return try await getList(path + query, resource, tag: tag, lifetime: .zero)
+        }
+        let first = try await page(1, 1)
+        // RabbitMQ has no pages of some lists, and sends them whole.
+        if !first.isPaged, try await capabilities().has(.cutsUnpagedLists) {
+            throw .malformed("\(resource) may be cut off after \(Self.cutLength.grouped) entries")
+        }
+        guard first.page.filteredCount > Self.cutLength else { return list }
+        let pages = try await Pager.readAll("objects", id: Self.identity) { number, size throws(EndpointError) in
+            try await page(number, size).page
         }
         return RemoteList(page: pages, isPaged: false)
     }

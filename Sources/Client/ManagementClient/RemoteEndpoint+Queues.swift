@@ -77,14 +77,14 @@ extension RemoteEndpoint {
         }
     }
 
-    package func allQueueOutlines() async throws(EndpointError) -> [QueueOutline]? {
+    package func allQueueOutlines() async throws(EndpointError) -> Page<QueueOutline>? {
         try await getUnpaged(
             "/api/queues?disable_stats=true&columns=" + QueueOutline.columns, "the list of queues", tag: "management",
             lifetime: ReplyCache.longLifetime
-        ).items
+        ).page
     }
 
-    package func allQueueCounts() async throws(EndpointError) -> [QueueCounts.Entry]? {
+    package func allQueueCounts() async throws(EndpointError) -> Page<QueueCounts.Entry>? {
         guard try await capabilities().has(.cheapColumns) else { return nil }
         let counters = ["deliver_get", "ack", "deliver_no_ack", "get_no_ack"].map { ",message_stats.\($0)" }
         let columns = "vhost,name,type,messages,messages_ready,messages_unacknowledged,consumers" + counters.joined()
@@ -92,7 +92,7 @@ extension RemoteEndpoint {
             "/api/queues?columns=" + columns, "the list of queues", tag: "management",
             lifetime: ReplyCache.longLifetime,
             convert: { (row: CountedQueue) in row.entry }
-        ).items
+        ).page
     }
 
     /// Requests a page in the way that this broker supports. If sorting fails with status 500, or did so within
@@ -158,6 +158,7 @@ extension RemoteEndpoint {
     private func page(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         let list: RemoteList<QueueInfo> = try await getList(request.path, Self.listTitle(request), tag: "management")
         var page = list.isPaged ? list.page : try request.page(of: list.items)
+        page.unreadableCount = list.page.unreadableCount
         for index in page.items.indices where page.items[index].node == nil { addNode(to: &page.items[index]) }
         return page
     }

@@ -99,7 +99,7 @@ struct TailPlanTests {
         }
     }
 
-    @Test("the search for the exchange ends at a page that stays empty, even if the broker counts more exchanges")
+    @Test("the search for the exchange ends with an error if the broker counts more exchanges than it lists")
     func emptyPageEndsSearch() async {
         let askedPages = Mutex<[Int]>([])
         var endpoint = SilentEndpoint()
@@ -110,10 +110,10 @@ struct TailPlanTests {
                 items: items, page: request.page, pageSize: request.pageSize, filteredCount: 5_000, totalCount: 5_000)
         }
         let order = TailOrder(exchange: ObjectID(vhost: "/", name: "orders"), key: "", takesUnroutable: false)
-        await #expect(throws: EndpointError.notFound("exchange 'orders' in vhost '/'")) {
+        await #expect(throws: EndpointError.malformed("the pages of the exchanges do not fit together")) {
             try await TailPlan.read(order, at: endpoint)
         }
         let pages = askedPages.withLock { $0 }
-        #expect(pages.count <= 3)
+        #expect(pages.count == 30)
     }
 }

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from brokers import run
+from brokers import eventually, run
 from link import Link
 from watcher import Watcher
 
@@ -84,8 +84,23 @@ def test_a_purge_names_a_delay_queue_on_a_broker_of_any_size(place, name, queues
         place.bind("orders", exchange)
     place.declare(name, "classic", message_ttl=600_000, dead_letter_exchange=exchange, dead_letter_routing_key="orders")
     place.publish(name, 3)
-    done, _ = requests_of(place, queues, "queues", "purge", "orders", "--dry-run")
+    done, _ = requests_of(place, queues, "queues", "purge", "orders", "--yes")
     assert f"up to 3 messages that may arrive later from {name}" in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(("option", "words"), [("--dry-run", "may arrive later from parked"), ("--yes", "Not checked: whether")])
+def test_a_delay_queue_without_a_sign_is_named_or_called_not_checked(place, option, words):
+    place.declare("parked", "classic", message_ttl=600_000, dead_letter_exchange="", dead_letter_routing_key="orders")
+    place.publish("parked", 3)
+    eventually(lambda: place.broker.api("GET", "overview")[1]["queue_totals"].get("messages"), "the statistics")
+    done, _ = requests_of(place, 3000, "queues", "purge", "orders", option)
+    assert words in done.stdout + done.stderr
+
+
+def test_a_new_queue_that_would_drop_dead_letters_is_named_on_a_large_broker(place):
+    place.channel.queue_delete("orders.dlq")
+    done, _ = requests_of(place, 3000, "queues", "declare", "orders.dlq", "--max-length", "5", "--dry-run")
+    assert "are lost when that queue is full" in done.stdout + done.stderr
 
 
 def test_a_declaration_is_audited_on_a_large_broker(place):
@@ -117,7 +132,7 @@ def test_a_move_adds_no_65th_blind_copy_where_the_broker_would_refuse_it(place):
     place.declare("target", "classic")
     place.bind("plain", "shop")
     place.publish("key", 1, exchange="shop", headers={"CC": [f"key{number}" for number in range(64)]})
-    words = "messages move plain --to target --yes".split()
+    words = ["messages", "move", "plain", "--to", "target", "--yes"]
     done, _ = requests_of(place, 50, *words, replacements=[(r'"4\.3\.\d+"', '"4.3.8"')])
     assert done.returncode == 0, done
     # The other way, with the original key, would add the queue's name to the 64 keys.

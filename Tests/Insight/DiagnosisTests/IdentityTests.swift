@@ -5,8 +5,11 @@ import WarrenManagementModel
 
 extension Scene {
     /// Lets a single node answer, to a user who may not read the cluster's ID.
-    fileprivate mutating func answer(as name: String = "mq-1", at address: String = "mq", uptime: Int) {
+    fileprivate mutating func answer(
+        as name: String = "mq-1", at address: String = "mq", uptime: Int, interval: Int = 5
+    ) {
         var node = NodeInfo(name: name)
+        node.statisticsInterval = .seconds(interval)
         node.uptime = uptime * 1_000
         var responder = Responder([node], at: Seconds(time))
         responder.address = address
@@ -32,6 +35,12 @@ struct IdentityTests {
         try watch.pass(10) { $0.answer(uptime: 5_065) }
         try watch.pass(90) { $0.answer(uptime: 5_000 + $0.time) }
         #expect(watch.raised.isEmpty && !isAnotherReported(watch))
+    }
+
+    @Test("a node that reports its uptime every two minutes is one broker")
+    func rareReports() throws {
+        let watch = try Watch(minutes: 10) { $0.answer(uptime: 5_000 + $0.time / 120 * 120, interval: 120) }
+        #expect(watch.raised.isEmpty)
     }
 
     @Test("a namesake that has been running for longer is another cluster")

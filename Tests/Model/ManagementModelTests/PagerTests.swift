@@ -30,6 +30,12 @@ struct PagerTests {
         #expect(numbers.prefix(518) == Array(0..<518)[...])
     }
 
+    @Test("a list that shrinks to less than the next page keeps its last objects", arguments: [(518, 60), (600, 200)])
+    func shrinking(count: Int, deleted: Int) async throws {
+        let (numbers, _) = try await read(Array(0..<count)) { $0.removeAll { $0 < deleted } }
+        #expect(numbers == Array(0..<count))
+    }
+
     @Test("each object that exists throughout is listed once", arguments: TestRun.seeds("PAGER", 30, long: 1_000))
     func churn(seed: UInt64) async throws {
         var random = SplitMix64(seed: seed)
@@ -49,7 +55,7 @@ struct PagerTests {
     @Test("a list whose pages have nothing in common is given up")
     func hopeless() async {
         var next = 0
-        await #expect(throws: EndpointError.malformed("the list of numbers changes too fast to be read")) {
+        await #expect(throws: EndpointError.malformed("the pages of the numbers do not fit together")) {
             try await Pager.readAll("numbers", id: { $0 }) { number, size -> Page<Int> in
                 next += 10_000
                 return Page(slicing: Array(next..<next + 2_000), page: number, pageSize: size, totalCount: 2_000)

@@ -7,7 +7,7 @@ package struct PlanSource: Sendable {
     package let endpoint: any Inspecting
     private var reader: BrokerReader { needsCurrentCounts ? endpoint.reader.fresh : endpoint.reader }
     /// Whether counts must be those of this moment, as in the last check before a change. That may take seconds.
-    private let needsCurrentCounts: Bool
+    let needsCurrentCounts: Bool
     private let counter: (any QueuePurging)?
 
     /// For a plan that is shown. The counts of a quorum queue, and its consumers, may be seconds old.

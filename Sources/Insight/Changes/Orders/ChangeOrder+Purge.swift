@@ -6,12 +6,14 @@ import WarrenMonitor
 
 extension ChangeOrder {
     /// Removes a queue's ready messages. Only AMQP returns their number, so it is used if it certainly leads to the
-    /// same broker.
-    package static func purgeQueue(_ id: QueueID) -> ChangeOrder {
+    /// same broker. `isReviewed` says whether a person reads the plan first.
+    package static func purgeQueue(_ id: QueueID, isReviewed: Bool = true) -> ChangeOrder {
+        var removal = QueueRemoval(purging: id)
+        removal.isReviewed = isReviewed
         var order = ChangeOrder(
             words: Words(verb: "purge", inProgress: "Purging", queue: id.name),
             target: id, operations: [.purgeQueue(id)], kind: .purge,
-            readBlastRadius: QueueRemoval(purging: id).readOne,
+            readBlastRadius: removal.readOne,
             perform: { clients throws(EndpointError) in try await purge(id, at: clients) }, evidence: .emptyQueue(id))
         order.performAsConfirmed = { radius in
             { clients throws(EndpointError) in

@@ -7,10 +7,21 @@ import WarrenTopology
 /// with a countdown do that.
 enum DelayQueues {
     /// The sentence for the confirmation; none if no such message waits.
-    static func sentences(leadingTo targets: [QueueID], at source: PlanSource) async throws(EndpointError) -> [String] {
+    ///
+    /// No request tells which queues send their dead letters somewhere, so only the lists of a whole vhost show all delay
+    /// queues. On a large broker they are read if single objects show a sign of one, or if `isThorough` is set and other
+    /// queues hold messages.
+    static func sentences(leadingTo targets: [QueueID], isThorough: Bool, at source: PlanSource)
+        async throws(EndpointError) -> [String]
+    {
+        let endpoint = source.endpoint
+        if try await !endpoint.reader.isBrokerSmall(), try await !seesSignOfDelays(around: targets, at: endpoint) {
+            guard try await othersHoldMessages(than: targets, at: endpoint) else { return [] }
+            guard isThorough else { return ["Not checked: whether messages in other queues will arrive later."] }
+        }
         var delayQueues: [QueueInfo] = []
         for (vhost, ids) in Dictionary(grouping: targets, by: \.vhost.exact).sorted(by: { $0.key < $1.key }) {
-            delayQueues += try await read(in: vhost.wrappedValue, leadingTo: ids, at: source.endpoint)
+            delayQueues += try await read(in: vhost.wrappedValue, leadingTo: ids, at: endpoint)
         }
         guard !delayQueues.isEmpty else { return [] }
         let count = delayQueues.compactMap(\.messages).saturatedSum
@@ -23,7 +34,6 @@ enum DelayQueues {
         async throws(EndpointError) -> [QueueInfo]
     {
         let reader = endpoint.reader.noting(ListGaps())
-        if try await !reader.isBrokerSmall(), try await !seesSignOfDelays(around: targets, at: endpoint) { return [] }
         let topology = VhostTopology(vhost, in: try await reader.view(of: vhost, with: .counts))
         func holding(_ name: String) -> ViewedQueue? {
             let queue = topology.view[QueueID(vhost: vhost, name: name)]
@@ -38,8 +48,15 @@ enum DelayQueues {
         return scheduling.map(\.info) + unconsumed
     }
 
-    /// No request tells which queues send their dead letters somewhere, so only the lists of the whole vhost can show the
-    /// delay queues. On a large broker they are read only if single objects show a sign of one.
+    /// According to the statistics; true if there are none.
+    private static func othersHoldMessages(than targets: [QueueID], at endpoint: any Inspecting)
+        async throws(EndpointError) -> Bool
+    {
+        guard let total = try await endpoint.overview().queueTotals.messages?.value else { return true }
+        return total
+            > (try await endpoint.reader.queues(targets, with: .statistics)).compactMap(\.messages).saturatedSum
+    }
+
     private static func seesSignOfDelays(around targets: [QueueID], at endpoint: any Inspecting)
         async throws(EndpointError) -> Bool
     {

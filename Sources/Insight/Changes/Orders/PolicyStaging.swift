@@ -65,6 +65,8 @@ struct PolicyStaging {
 
     /// Only the statistics come from the queue itself, and so prove that it has the mode.
     private func waitUntilRefusing(_ ids: Set<QueueID>, under policy: PolicyInfo) async throws(EndpointError) {
+        // Listing the nodes makes the endpoint observe the interval of the statistics.
+        if try await endpoint.capabilities().user?.has(.monitoring) != false { _ = try? await endpoint.nodes() }
         let broker = try await endpoint.capabilities()
         let deadline = ContinuousClock.now + broker.statisticsInterval * Self.patienceInIntervals
         var waiting = ids.sorted()

@@ -8,6 +8,8 @@ struct QueueRemoval: Sendable {
     private let isDeletion: Bool
     /// Empty if no copies are kept.
     private let copies: [QueueCopy]
+    /// Whether a person reads the plan before deciding, so that a remark is worth the lists of a large vhost.
+    var isReviewed = true
 
     init(purging id: QueueID, keeping copy: QueueCopy? = nil) { self.init(ids: [id], isDeletion: false, copy: copy) }
     init(deleting id: QueueID, keeping copy: QueueCopy? = nil) { self.init(ids: [id], isDeletion: true, copy: copy) }
@@ -78,7 +80,9 @@ struct QueueRemoval: Sendable {
     private func sentencesAboutDelays(before ids: [QueueID], at source: PlanSource) async throws(EndpointError)
         -> [String]
     {
-        isDeletion ? [] : try await DelayQueues.sentences(leadingTo: ids, at: source)
+        guard !isDeletion else { return [] }
+        return try await DelayQueues.sentences(
+            leadingTo: ids, isThorough: isReviewed && !source.needsCurrentCounts, at: source)
     }
 
     private func radius(of queues: [QueueInfo], _ effects: SideEffects, delayed: [String], at source: PlanSource)

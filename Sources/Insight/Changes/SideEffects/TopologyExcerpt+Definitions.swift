@@ -29,8 +29,11 @@ extension TopologyExcerpt {
         }
         let mayDropDeadLetters = newQueues.contains { queue in
             let rules = QueueRules(queue, on: broker.traits)
-            return rules.deadLetterExchange == nil
-                && SideEffectReader.limitKeys.contains { queue.effectivePolicyDefinition?[$0] != nil }
+            let isTemporary = queue.durable == false || queue.autoDelete == true
+            // The default delivery limit takes 20 failures.
+            let hasDeliveryLimit = rules["delivery-limit"] != nil && rules.deliveryLimit != nil
+            let hasLimit = rules.limitsLength || rules.messageTTL != nil || rules.expires != nil || hasDeliveryLimit
+            return rules.deadLetterExchange == nil && (isTemporary || hasLimit)
         }
         let listed = listsQueues || mayDropDeadLetters ? try queues(in: vhost) : []
         let possibleSources = listed.filter { QueueRules($0, on: broker.traits).deadLetterExchange == "" }

@@ -38,7 +38,11 @@ struct Rivalry: Sendable {
             return
         }
         let isComeback = turns.contains { !responder.isAnotherCluster(than: $0.responder) }
-        let isAtOnce = turns.last.map { $0.responder.address != responder.address && now - $0.at < Self.moment } == true
+        let isAtOnce = turns.suffix(1).contains { last in
+            let isAtOtherAddress = last.responder.address != responder.address
+            return isAtOtherAddress && now - last.at < Self.moment
+                && responder.isSurelyAnotherCluster(than: last.responder) == true
+        }
         let weightOfComeback = isComeback ? 1 : 0
         turns.append(Turn(responder: responder, at: now, weight: isAtOnce ? Self.proof : weightOfComeback))
     }

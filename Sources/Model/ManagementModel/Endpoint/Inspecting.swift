@@ -1,7 +1,7 @@
 /// An endpoint that shows a broker's state: the embedded broker, a remote management API, or a test double.
 ///
-/// Every call may take as long as the endpoint's own time limits allow, and throws an ``EndpointError``. A call is one
-/// request for one page or object; whole lists come from ``reader``.
+/// Every call may take as long as the endpoint's own time limits allow, and throws an ``EndpointError``. A call reads
+/// one page, one reply or one object; whole lists come from ``reader``.
 package protocol Inspecting: Sendable {
     /// The address for display, without credentials, such as `http://mq.example:15672` or `demo@local`.
     var address: String { get }
@@ -63,8 +63,8 @@ package protocol Inspecting: Sendable {
     func allChannels(in vhost: String?) async throws(EndpointError) -> Page<ChannelInfo>?
 
     /// All queues in one reply that has only the fields of the result.
-    func allQueueOutlines() async throws(EndpointError) -> [QueueOutline]?
-    func allQueueCounts() async throws(EndpointError) -> [QueueCounts.Entry]?
+    func allQueueOutlines() async throws(EndpointError) -> Page<QueueOutline>?
+    func allQueueCounts() async throws(EndpointError) -> Page<QueueCounts.Entry>?
 
     /// One object, at a cost that does not depend on the number of the others.
     /// - Throws: ``EndpointError/notFound(_:)`` if it does not exist.
@@ -82,8 +82,8 @@ extension Inspecting {
     package func allExchanges(in vhost: String?) async throws(EndpointError) -> Page<ExchangeInfo>? { nil }
     package func allConnections(in vhost: String?) async throws(EndpointError) -> Page<ConnectionInfo>? { nil }
     package func allChannels(in vhost: String?) async throws(EndpointError) -> Page<ChannelInfo>? { nil }
-    package func allQueueOutlines() async throws(EndpointError) -> [QueueOutline]? { nil }
-    package func allQueueCounts() async throws(EndpointError) -> [QueueCounts.Entry]? { nil }
+    package func allQueueOutlines() async throws(EndpointError) -> Page<QueueOutline>? { nil }
+    package func allQueueCounts() async throws(EndpointError) -> Page<QueueCounts.Entry>? { nil }
     package func singleQueue(_ id: QueueID, with figures: QueueFigures) async throws(EndpointError) -> QueueInfo? {
         nil
     }

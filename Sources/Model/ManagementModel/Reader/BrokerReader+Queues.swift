@@ -81,14 +81,21 @@ extension BrokerReader {
 
     /// The settings of every queue, in a form that is small enough to be kept.
     package func queueOutlines() async throws(EndpointError) -> [QueueOutline] {
-        if let outlines = try await endpoint.allQueueOutlines() { return outlines }
-        return try await queues(in: nil).map(QueueOutline.init)
+        try await list("queues", id: \.id) { () throws(EndpointError) in
+            if let outlines = try await endpoint.allQueueOutlines() { return outlines }
+            return try await endpoint.allQueues(in: nil, with: .settings).map {
+                $0.replacingItems(by: $0.items.map(QueueOutline.init))
+            }
+        } orPages: { number, size throws(EndpointError) in
+            let page = try await endpoint.queues(QueuePageRequest(number, size, in: nil, with: .settings))
+            return page.replacingItems(by: page.items.map(QueueOutline.init))
+        }
     }
 
     /// The counts of every queue from the management API. ``QueueCounting`` is cheaper, if the endpoint supports it.
     package func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry] {
         try await list("queues", id: \.id) { () throws(EndpointError) in
-            try await endpoint.allQueueCounts().map(Page.init(whole:))
+            try await endpoint.allQueueCounts()
         } orPages: { number, size throws(EndpointError) in
             // Only one page of full queues is in memory at a time.
             let page = try await endpoint.queues(QueuePageRequest(number, size, in: nil, with: .statistics))

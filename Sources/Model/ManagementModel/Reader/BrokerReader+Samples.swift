@@ -22,7 +22,7 @@ extension BrokerReader {
     }
 
     /// The queues with the broker's samples of their last ten minutes; empty if the broker keeps none. A queue is left
-    /// out only if it does not exist, or if its turn comes after the `deadline`.
+    /// out only if it does not exist. With a `deadline`, so is one whose request fails or would begin too late.
     package func samples(of ids: [QueueID], until deadline: ContinuousClock.Instant? = nil) async throws(EndpointError)
         -> [QueueID: QueueWithPast]
     {
@@ -48,6 +48,7 @@ extension BrokerReader {
                 return together + (try await Self.readSingly(missing, at: source))
             }
             for answer in answers {
+                if case .failure = answer, deadline != nil { continue }
                 for item in try answer.get() { found[item.queue.id] = item }
             }
         }

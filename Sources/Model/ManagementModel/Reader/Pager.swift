@@ -22,19 +22,15 @@ package enum Pager {
         var position = 0
         var overlap = minOverlap
         var misses = 0
-        // How many objects were known when a page was last empty.
-        var countAtEmptyPage: Int?
         while true {
             let (number, size) = page(beginningBy: max(0, position - overlap))
             let page = try await read(number, size)
             let start = (number - 1) * size
-            // If the list had only shrunk, the earlier pages would have shown that meanwhile.
-            if page.items.isEmpty, exchange(&countAtEmptyPage, with: items.count) == items.count { break }
             // Instead of a page that no longer exists, an endpoint returns an empty one or the first.
             let repeated = page.page == number ? page.items.prefix(position - start) : []
             guard start == 0 || repeated.contains(where: { knownIDs.contains(id($0)) }) else {
                 misses += 1
-                guard misses < maxMisses else { throw .malformed("the list of \(noun) changes too fast to be read") }
+                guard misses < maxMisses else { throw .malformed("the pages of the \(noun) do not fit together") }
                 overlap = min(overlap * overlapGrowth, position)
                 continue
             }

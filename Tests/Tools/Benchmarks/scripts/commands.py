@@ -27,10 +27,11 @@ sys.path[:0] = [
     str(pathlib.Path(__file__).resolve().parents[3] / folder)
     for folder in ("EndToEnd/Integration", "Support/TestSupport/scripts")
 ]
-from brokers import Broker, RabbitMQ, eventually, tethered  # noqa: E402
-from console import Terminal, cpu  # noqa: E402
-from link import Link  # noqa: E402
-from rabbitmq_release import Release  # noqa: E402
+from console import Terminal, cpu
+
+from brokers import Broker, RabbitMQ, eventually, tethered
+from link import Link
+from rabbitmq_release import Release
 
 # A job prepares the broker, and returns what the row measures. It gets the program to run.
 Job = Callable[[str], float]
@@ -51,7 +52,7 @@ class Row:
 def seconds(*command: object, statuses: tuple[int, ...] = (0,), stdin: pathlib.Path | None = None) -> float:
     with open(stdin or os.devnull) as source:
         began = time.perf_counter()
-        done = subprocess.run(list(map(str, command)), stdin=source, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        done = subprocess.run(list(map(str, command)), stdin=source, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, check=False)
         elapsed = time.perf_counter() - began
     assert done.returncode in statuses, done
     return elapsed
