@@ -41,8 +41,7 @@ extension RemoteEndpoint {
             case .fromExchange(let id): (Self.path("exchanges", id) + "/bindings/source", Self.title("exchange", id))
             case .toExchange(let id):
                 (Self.path("exchanges", id) + "/bindings/destination", Self.title("exchange", id))
-            case .all(let vhost?): ("/api/bindings/\(vhost.percentEncoded)", "vhost '\(vhost)'")
-            case .all(nil): ("/api/bindings", "every vhost")
+            case .all(let vhost): (Self.path(of: .bindings, in: vhost), vhost.map { "vhost '\($0)'" } ?? "every vhost")
             }
         return try await getAll(path, "the bindings of \(owner)", tag: "management")
     }

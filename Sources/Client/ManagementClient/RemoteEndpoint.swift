@@ -104,7 +104,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
 
     /// A list that can be requested before it is known what kind of broker answers.
     package enum EarlyList: Sendable {
-        case vhosts, queues, consumers
+        case vhosts, queues, consumers, bindings
         /// They show the vhosts in which the user has a permission.
         case defaultExchanges
     }
@@ -130,7 +130,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         case .vhosts: "/api/vhosts"
         case .defaultExchanges: pathOfDefaultExchanges(page: 1)
         case .queues: QueuePageRequest(vhost: vhost).unpagedPath
-        case .consumers: "/api/consumers" + (vhost.map { "/" + $0.percentEncoded } ?? "")
+        case .consumers, .bindings: "/api/\(list)" + (vhost.map { "/" + $0.percentEncoded } ?? "")
         }
     }
 
