@@ -35,7 +35,8 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
         completion: .file())
     var source: String?
     @OptionGroup var context: ContextOption
-    @Flag(help: "Print the incident as Markdown. The default without a terminal.") var report = false
+    @Flag(help: "Print what has happened as Markdown. The default without a terminal.") var report = false
+    @Flag(help: "End the report with every event.") var timeline = false
     @Option(
         help: ArgumentHelp("Begin the report at this time of day, such as 14:02 or 14:02:10.", valueName: "time"),
         transform: secondsOfDay)
@@ -76,7 +77,9 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
         }
         let clock = LocalClock(offset: try display.settings().utcOffset)
         do throws(RecordingError) {
-            print(try history.report(on: clock, since: since, until: until, now: Date().timeIntervalSince1970))
+            print(
+                try history.report(
+                    on: clock, since: since, until: until, hasTimeline: timeline, now: Date().timeIntervalSince1970))
         } catch {
             throw Failure(error.description, .usage)
         }
@@ -95,10 +98,12 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
                 throw Failure(error.description, .usage)
             }
         }
-        let wantsReport = report || since != nil || until != nil
+        let wantsReport = report || timeline || since != nil || until != nil
         if !Screen.isAvailable || wantsReport {
             do throws(RecordingError) {
-                return print(try recording.report(utcOffset: settings.utcOffset, since: since, until: until))
+                return print(
+                    try recording.report(
+                        utcOffset: settings.utcOffset, since: since, until: until, hasTimeline: timeline))
             } catch {
                 throw Failure(error.description, .usage)
             }

@@ -130,7 +130,8 @@ extension EndpointOptions {
         let display = try DisplayOptions.parse([])
         // The panels are set up while the broker answers.
         let displaySettings = Task { ConsoleSettings(themes: .plain) }
-        return try await withEndpoint(sharing: reads, with: [.vhosts, .queues, .consumers, .bindings]) { endpoint, target in
+        return try await withEndpoint(sharing: reads, with: [.vhosts, .queues, .consumers, .bindings]) {
+            endpoint, target in
             let settings = Self.snapshotSettings(await displaySettings.value, for: target, display)
             return try await SharedReads.use(reads) {
                 try await Snapshot.queues(at: endpoint, settings: settings, size: ConsoleSession.snapshotSize)

@@ -56,9 +56,9 @@ struct WatchCommand: AsyncParsableCommand, LoggingCommand {
             settings.history = history.history(of: target)
             let watcher = WatchOptions.watcher(settings, isRecordingToOutput: recording.file == StandardStream.name)
             let exporter = try await startExporter { watcher.metrics(labelled: label) }
-            if let exporter { Main.warn("serving http://\(exporter.address)/metrics") }
-            if notify.command.isEmpty { Main.warn("no notifications are sent: config.yaml has no notify command") }
-            target.tunnel?.report { if case .down(let reason) = $0 { Main.warn("\(reason); it will be restarted") } }
+            if let exporter { watcher.warn("serving http://\(exporter.address)/metrics") }
+            if notify.command.isEmpty { watcher.warn("no notifications are sent: config.yaml has no notify command") }
+            target.tunnel?.report { if case .down(let reason) = $0 { watcher.warn("\(reason); it will be restarted") } }
             let outcome = await Result { try await WatchOptions.run(watcher, settings, on: target) }
             await exporter?.stop()
             try outcome.get()

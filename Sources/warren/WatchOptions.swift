@@ -61,7 +61,8 @@ struct WatchOptions: ParsableArguments {
             tell: { event in
                 // The offset from UTC may change while it runs.
                 let clock = LocalClock(offset: .seconds(TimeZone.current.secondsFromGMT()))
-                let line = "\(clock.time(event.time, decimals: 1))  \(event.subject): \(event.text)".visible
+                let text = settings.vhost == nil ? event.textWithVhost : event.text
+                let line = "\(clock.time(event.time, decimals: 1))  \(event.subject): \(text)".visible
                 if isRecordingToOutput { Main.standardError(line) } else { Main.standardOutput(line) }
             }, warn: Main.warn)
     }

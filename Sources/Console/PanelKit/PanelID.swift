@@ -5,7 +5,7 @@ package enum PanelID: String, CaseIterable, Sendable {
     case overview, queues, exchanges, connections, channels, nodes, failover, policies, consumers
     case users, permissions, vhosts, parameters, definitions, contexts, streams, messages, shovels
     case federationLinks = "federation-links"
-    case diagnosis, audit, upgrade, drills, events
+    case diagnosis, audit, upgrade, drills, events, timeline
 
     package var name: String { rawValue }
 
@@ -17,6 +17,7 @@ package enum PanelID: String, CaseIterable, Sendable {
         case .diagnosis: "problems"
         case .audit: "results"
         case .upgrade: "items"
+        case .timeline: "timeline events"
         default: name.replacing("-", with: " ")
         }
     }

@@ -39,7 +39,7 @@ package struct StillSafe: Sendable {
         up = cluster.nodes.count(where: \.isServing)
         total = cluster.nodes.count
         self.hasAllQueues = hasAllQueues
-        for queue in log.queues {
+        for queue in log.queues where !queue.id.isOfProbe {
             // A queue without replicas counts as online unless it has no leader and its home node is not serving.
             let isHomeAway =
                 !queue.isReplicated && queue.leader == nil
@@ -54,7 +54,7 @@ package struct StillSafe: Sendable {
                 isInMinority: queue.isInMinority || isOnSmallSide)
         }
         let watchedIDs = Set(log.queues.map(\.id))
-        for queue in listed where queue.exclusive != true && !watchedIDs.contains(queue.id) {
+        for queue in listed where queue.exclusive != true && !queue.id.isOfProbe && !watchedIDs.contains(queue.id) {
             add(unwatched: QueueLeadership(queue))
         }
     }
@@ -92,7 +92,7 @@ package struct StillSafe: Sendable {
             cutOff.append(name)
         } else if spareMembers < 0 {
             stopped.append(name)
-        } else if type == .classic, members.count == 1 {
+        } else if members.count == 1 {
             unreplicated.append((name, homeNode))
         } else if spareMembers == 0 {
             atRisk.append(name)
@@ -194,7 +194,8 @@ package struct StillSafe: Sendable {
     /// A sentence that names the queues without replicas; nil if there are none.
     private var unreplicatedWarning: String? {
         guard let first = unreplicated.first else { return nil }
-        return unreplicated.count == 1
-            ? "\(first.queue) is stored only on \(first.node)." : "\(unreplicated.map(\.queue).listed) have no replica."
+        guard unreplicated.count > 1 else { return "\(first.queue) is stored only on \(first.node)." }
+        return
+            "\(unreplicated.count.grouped) queues have one copy, on \(Set(unreplicated.map(\.node)).sorted().listed)."
     }
 }

@@ -44,6 +44,8 @@ package struct Diagnosis: Sendable {
     private var observations = Observations()
     private var symptoms = SymptomMemory()
     private var balanceMemory = BalanceMemory()
+    private var backlogWatch = BacklogWatch()
+    private var endedTraffic = EndedTraffic()
     private var changes = ChangeLog()
     private var recovery = RecoveryWatch()
     /// The problems of an earlier run, until the first answers suggest that the same cluster answers.
@@ -76,7 +78,8 @@ package struct Diagnosis: Sendable {
         guard log.hasLooked, !identity.isInDoubt, !identity.known.nodes.isEmpty else { return nil }
         return Knowledge(
             wallClock: wallClock, cluster: identity.known, definitions: changes.settledDefinitions,
-            recovery: recovery.memory, problems: log.open, waitLimits: waitLimits.secondsByPattern)
+            recovery: recovery.memory, backlogs: backlogWatch, problems: log.open,
+            waitLimits: waitLimits.secondsByPattern)
     }
 
     /// Whether the cluster of an earlier run, or one of its problems, is about to be confirmed or ruled out.
@@ -93,24 +96,36 @@ package struct Diagnosis: Sendable {
         isRestored = true
         observations.restore(earlier.cluster)
         changes = ChangeLog(earlier.definitions)
-        if earlier.isRecent { recovery = RecoveryWatch(earlier.recovery, watchedUntil: earlier.cluster.seenAt) }
+        if earlier.isRecent {
+            recovery = RecoveryWatch(earlier.recovery, watchedUntil: earlier.cluster.seenAt)
+            backlogWatch = earlier.backlogs ?? BacklogWatch()
+        }
         recalledProblems = earlier.recentProblems(underLimits: waitLimits.secondsByPattern)
     }
 
     /// Stores a reading. The log changes with the next ``evaluate(at:)``.
     package mutating func record(_ reading: Reading, at now: Seconds) {
         observations.record(reading, at: now)
-        if case .intervention(let change) = reading { recovery.record(change, observations, at: now) }
+        guard case .intervention(let change) = reading else { return }
+        recovery.record(change, observations, at: now)
+        backlogWatch.record(change, at: now)
     }
 
     /// Applies every rule to the readings so far, and updates ``log``, ``requests`` and ``listsInDoubt``.
     package mutating func evaluate(at now: Seconds) {
         if observations.identity.seemsUnchanged { log.recall(exchange(&recalledProblems, with: [])) }
+        let endedLives = observations.takeEndedLives()
         let facts = Facts(
             observations, open: log.open, symptoms: symptoms, balanceMemory: balanceMemory, findsCauses: findsCauses,
             patience: patience,
             waitLimits: waitLimits, now: now,
             wallClock: wallClock)
+        // The balances ask what Warren has purged, and the watch then asks the balances.
+        facts.backlogWatch = backlogWatch
+        backlogWatch.update(facts)
+        facts.backlogWatch = backlogWatch
+        endedTraffic.update(with: endedLives, facts)
+        facts.endedTraffic = endedTraffic
         recovery.update(facts)
         absences = recovery.absences(facts)
         facts.absences = Dictionary(grouping: absences, by: \.queue)
@@ -147,8 +162,10 @@ package struct Diagnosis: Sendable {
             detection.key = cause.key
             return detection
         }
-        // The first detection of a key counts, so notes come last.
-        return continued + alarms + detections.filter { $0.severity == .info }
+        // The first detection of a key counts, so the worst come first, and then those that still go on.
+        return (continued + detections).sorted {
+            ($0.severity, $0.stoppedFor == nil ? 1 : 0) > ($1.severity, $1.stoppedFor == nil ? 1 : 0)
+        }
     }
 
     /// Drops a general symptom, such as "work waits", if its severity is only `info` or if a more specific problem of

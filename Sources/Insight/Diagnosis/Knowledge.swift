@@ -1,7 +1,7 @@
 import WarrenBasics
 
 /// What one run of the diagnosis leaves for the next: which cluster answered, its definitions, which queues had
-/// consumers and traffic, and its open problems.
+/// consumers, traffic and backlogs, and its open problems.
 ///
 /// It describes only what the user of that run could see, so give it only to a run with the same login. Times are on
 /// the clock of the run that holds it; those of an earlier run are negative.
@@ -14,6 +14,8 @@ package struct Knowledge: Sendable, Codable {
     private(set) var cluster: BrokerIdentity.Contents
     private(set) var definitions: ChangeLog.Definitions
     private(set) var recovery: RecoveryMemory
+    /// Nil in files from before version 0.7.
+    private(set) var backlogs: BacklogWatch?
     @KnownElements private(set) var problems: [Problem]
     /// The limits on the age of messages with which they were found.
     let waitLimits: [String: Seconds]
@@ -28,6 +30,7 @@ package struct Knowledge: Sendable, Codable {
     package var lasting: Knowledge {
         var knowledge = self
         knowledge.definitions = definitions.lasting
+        knowledge.backlogs = backlogs?.lasting
         knowledge.problems = problems.filter { $0.severity > .info }
         return knowledge
     }
@@ -42,6 +45,7 @@ package struct Knowledge: Sendable, Codable {
         knowledge.cluster = cluster.shifted(by: offset)
         knowledge.definitions.shift(by: offset)
         knowledge.recovery.shift(by: offset)
+        knowledge.backlogs?.shift(by: offset)
         knowledge.problems = problems.map { $0.shifted(by: offset) }
         return knowledge
     }
@@ -68,6 +72,7 @@ extension Problem {
         problem.begin = shifted(begin)
         problem.foundAt = shifted(foundAt)
         problem.seenAt = shifted(seenAt)
+        problem.stoppedAt = stoppedAt.map(shifted)
         for index in precedingChanges.indices {
             problem.precedingChanges[index].number = 0
             problem.precedingChanges[index].seenAt = shifted(precedingChanges[index].seenAt)

@@ -1,8 +1,12 @@
 import WarrenBasics
 package import WarrenDiagnosis
 import WarrenManagementModel
+import WarrenTopology
 
 extension BalanceSheet.Totals {
+    /// The timing of the readings leaves up to one in this many messages unaccounted for.
+    private static let publishesPerError = 100
+
     /// The time that the figures cover, such as "10m". A balance leaves out the readings that are too new to be
     /// compared, so minutes are rounded up.
     package var period: String {
@@ -11,12 +15,17 @@ extension BalanceSheet.Totals {
         return Figures.wholeAge(.seconds(seconds > 60 ? minutes * 60 : seconds))
     }
 
-    /// Each figure with its name, such as "finished 47,690". Removed messages are left out if there are none.
+    /// Each figure with its name, such as "finished 47,690". The unusual ones are left out if there are none.
     package var figures: [(text: String, isLoss: Bool)] {
         let change = waiting > 0 ? "+" + waiting.grouped : waiting.grouped
-        let removals = removed > 0 ? ["purged or dropped on purpose \(removed.grouped)"] : []
-        let kept = ["published \(published.grouped)", "finished \(finished.grouped)", "waiting \(change)"] + removals
-        return kept.map { ($0, false) } + [("lost \(lost.grouped)", lost > 0)]
+        var kept = ["published \(published.grouped)", "finished \(finished.grouped)", "waiting \(change)"]
+        if removed > vanished { kept.append("removed on purpose \((removed &- vanished).grouped)") }
+        if vanished > 0 { kept.append("vanished as in a purge \(vanished.grouped)") }
+        if unaccounted > Balance.tolerance + published / Self.publishesPerError {
+            kept.append("unaccounted for \(unaccounted.grouped)")
+        }
+        let remark = intended == lost ? " as intended" : " (\(intended.grouped) as intended)"
+        return kept.map { ($0, false) } + [("lost \(lost.grouped)\(intended > 0 ? remark : "")", lost > 0)]
     }
 }
 
@@ -45,7 +54,7 @@ extension BalanceSheet {
         return .object([
             "seconds": figure(\.seconds), "published": figure(\.published), "finished": figure(\.finished),
             "waiting": figure(\.waiting), "removed": figure(\.removed), "lost": figure(\.lost),
-            "losses": .array(losses),
+            "unaccounted": figure(\.unaccounted), "losses": .array(losses),
             "queues_not_counted": .integer(uncountedQueues),
         ])
     }

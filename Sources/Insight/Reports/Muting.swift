@@ -8,7 +8,7 @@ import WarrenPattern
 package struct Muting {
     /// The kinds of problem that are muted for a queue in `lossy_queues`, because it is expected to lose messages.
     private static let kindsMutedForLossyQueues: Set<Problem.Kind> = [
-        .queueFull, .messagesExpire, .messagesDisappear, .deadLettersLost, .noConsumer,
+        .queueFull, .messagesExpire, .messagesDisappear, .deadLettersLost, .backlogLost, .unaccounted, .noConsumer,
     ]
 
     private let mutes: Mutes

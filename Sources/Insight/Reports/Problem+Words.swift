@@ -10,11 +10,17 @@ extension Problem {
         return needsType ? subject.type.rawValue + " " + subject.title : subject.title
     }
 
-    /// The problem's subject and summary without a full stop, such as "orders: no consumer: 12 ready".
-    var clause: String { (subject == .broker ? "" : "\(title): ") + summary }
+    /// The ``title``, followed by the vhost if `namesVhost` is set and it has one.
+    package func title(namingVhost namesVhost: Bool) -> String {
+        namesVhost && !subject.vhost.isEmpty ? "\(title) in \(subject.vhost)" : title
+    }
 
     /// The problem's subject and summary with a full stop, such as "orders: no consumer: 12 ready."
-    package var sentence: String { clause + "." }
+    package var sentence: String { sentence(namingVhost: false) }
+
+    package func sentence(namingVhost namesVhost: Bool) -> String {
+        (subject == .broker ? "" : "\(title(namingVhost: namesVhost)): ") + summary + "."
+    }
 
     /// A line for each application that is at fault or consumes one of its queues, with the user that it logs in as.
     package var applications: [String] {

@@ -51,7 +51,7 @@ package struct PrometheusReport {
         if let totals = balance.totals {
             let figures = [
                 ("published", totals.published), ("finished", totals.finished), ("waiting", totals.waiting),
-                ("removed", totals.removed), ("lost", totals.lost),
+                ("removed", totals.removed), ("lost", totals.lost), ("unaccounted", totals.unaccounted),
             ]
             add(
                 "warren_balance_messages", "The recently published messages, and what has become of them.",

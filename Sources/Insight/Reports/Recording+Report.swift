@@ -8,28 +8,37 @@ import WarrenMonitor
 package import WarrenRecording
 
 extension Recording {
-    /// The incident as Markdown: outages, messages, timeline, peaks, and what was not measured.
+    /// The recording as Markdown: the ``Digest``, outages, messages, peaks, and what was not measured.
     ///
     /// - Parameters:
     ///   - utcOffset: How far the reader's clock is ahead of UTC.
     ///   - since: The time of day at which the report begins, in seconds since midnight. An outage that reaches into
     ///     the time of the report is given in full.
     ///   - until: The time of day at which it ends.
+    ///   - hasTimeline: Whether to end with every event.
     /// - Throws: If nothing was recorded between those times.
-    package func report(utcOffset: Duration, since: Int? = nil, until: Int? = nil) throws(RecordingError) -> String {
+    package func report(utcOffset: Duration, since: Int? = nil, until: Int? = nil, hasTimeline: Bool = false)
+        throws(RecordingError) -> String
+    {
         let clock = LocalClock(offset: utcOffset)
         // `since` and `until` have no date, so take the day that puts them closest to the middle of the recording.
         let middle = (firstTime + lastTime) / 2
         let start = since.map { clock.moment(showing: $0, near: middle) } ?? -.infinity
         let end = until.map { clock.moment(showing: $0, near: middle) } ?? .infinity
-        return try report(utcOffset: utcOffset, times: start...max(start, end))
+        let times = start...max(start, end)
+        let lastState = past.moments.last { $0.state.wallTime <= times.upperBound }?.state
+        let digest = Digest(events, open: lastState.map(ProblemEvents().open) ?? [], in: times)
+        return digest.report(
+            titled: "Incident on \(broker)", details: [try details(utcOffset: utcOffset, times: times, digest: digest)],
+            timeline: hasTimeline ? events.filter { times.contains($0.time) } : nil, on: clock,
+            end: min(lastTime, times.upperBound))
     }
 
     private var firstTime: Double { past.moments.first?.state.wallTime ?? 0 }
     private var lastTime: Double { past.moments.last?.state.wallTime ?? 0 }
 
-    /// `times` are in seconds since 1970.
-    func report(utcOffset: Duration, times: ClosedRange<Double>) throws(RecordingError) -> String {
+    /// What was measured, for the part of a report that follows its digest. `times` are in seconds since 1970.
+    func details(utcOffset: Duration, times: ClosedRange<Double>, digest: Digest) throws(RecordingError) -> String {
         guard let firstIndex = past.moments.firstIndex(where: { times.contains($0.state.wallTime) }),
             let lastIndex = past.moments.lastIndex(where: { times.contains($0.state.wallTime) })
         else {
@@ -41,7 +50,7 @@ extension Recording {
         }
         let state = past.state(at: lastIndex)
         return Report(
-            recording: self, utcOffset: utcOffset, requestedTimes: times,
+            recording: self, digest: digest, utcOffset: utcOffset, requestedTimes: times,
             moments: Array(past.moments[firstIndex...lastIndex]),
             lastState: state,
             shortNames: ShortNames(state.cluster.nodes.map(\.name))
@@ -49,7 +58,7 @@ extension Recording {
     }
 }
 
-/// The Markdown text of ``Recording/report(utcOffset:since:until:)``, built section by section.
+/// The Markdown text of ``Recording/details(utcOffset:times:digest:)``, built section by section.
 private struct Report {
     /// The summary mentions that the broker waited for a node if it waited at least this long.
     private static let minNotableWait: Milliseconds = 1_000
@@ -74,6 +83,7 @@ private struct Report {
     private static let maxListed = 3
 
     let recording: Recording
+    let digest: Digest
     let utcOffset: Duration
     /// The time range that the user asked for, in seconds since 1970. `moments` has the moments within it.
     let requestedTimes: ClosedRange<Double>
@@ -86,7 +96,6 @@ private struct Report {
     /// What became of Warren's own test messages; nil if none were counted.
     private var clients: ClusterTimeline.Clients? { lastState.probe?.counts ?? log.clients }
 
-    private var events: [LoggedEvent] { recording.events.filter { requestedTimes.contains($0.time) } }
     private var unobserved: [ClusterLog.Period] { log.unobserved.filter(reachesIntoReport) }
 
     /// Whether a period ended after the start of the requested time, or still lasts. The upper limit needs no check,
@@ -113,15 +122,15 @@ private struct Report {
             ("Nodes", table(["Node", "State", "From", "For", "Evidence"], nodeRows)),
             ("Queues", table(queueHeads, outages.map(\.cells))),
             ("Messages", messagesSection),
-            ("Timeline", table(["Time", "Subject", "What happened"], timelineRows)),
+
             ("Peaks", table(["Metric", "Peak", "At"], peakRows)),
             ("Not measured", notMeasuredSentences.map { "- " + $0 }.joined(separator: "\n")),
         ]
         let opening: [String?] = [
-            "# Incident on \(escaped(recording.broker))",
+            "## From \(LocalClock(offset: utcOffset).dayAndTime(max(requestedTimes.lowerBound, moments[0].state.wallTime)))",
             bullets.map { "- " + escaped($0) }.joined(separator: "\n"), shortNamesLegend,
         ]
-        let paragraphs = opening + sections.map { title, body in body.map { "## \(title)\n\n\($0)" } }
+        let paragraphs = opening + sections.map { title, body in body.map { "### \(title)\n\n\($0)" } }
         return paragraphs.compactMap { $0 }.joined(separator: "\n\n")
     }
 
@@ -150,11 +159,6 @@ private struct Report {
         return "Nodes have short names here: \(escaped(node.name)) is \(escaped(node.name, keepsFullNames: true))."
     }
 
-    private var timelineRows: [[String]] {
-        let eventsWithoutProbe = events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }
-        return eventsWithoutProbe.sorted { $0.time < $1.time }.map { [clock($0.time), $0.subject, $0.text] }
-    }
-
     /// A sentence about the longest outage that affected clients. Nil if there was none, or if an unobserved restart
     /// may have lasted longer, in which case the summary begins with the longest absence of a node.
     private func longestOutage(_ absences: [Absence], _ queues: [QueueOutage]) -> String? {
@@ -169,11 +173,9 @@ private struct Report {
     private func summary(_ absences: [Absence], _ queues: [QueueOutage]) -> [String] {
         let lines: [[String?]] = [
             [nodesSentence(absences), unobservedSentence],
-            [alarmSentence, affectedQueuesSentence(queues)],
+            [affectedQueuesSentence(queues)],
             [clients.map(lossSentence), splitBrainSentence, restartAfterPartitionSentence],
-            [removalsSentence],
-            [lastState.aftermath.text],
-            [remainingProblemsSentence],
+            [hasIncident ? lastState.aftermath.text : nil],
         ]
         return lines.map { sentences in sentences.compactMap { $0 }.joined(separator: " ") }.filter { !$0.isEmpty }
     }
@@ -201,30 +203,18 @@ private struct Report {
         return unobservedTime > 0 ? "For \(FailoverWords.span(unobservedTime)), nothing was observed." : nil
     }
 
-    /// Describes the first alarm, with its end if it has ended.
-    private var alarmSentence: String? {
-        let alarms = events.filter { $0.kind == .alarm }
-        guard let alarm = alarms.first(where: { $0.level != .good }) else { return nil }
-        let end = alarms.first { $0.level == .good && $0.subject == alarm.subject }.map { " to " + clock($0.time) }
-        return "From \(clock(alarm.time))\(end ?? ""), \(alarm.subject): \(alarm.text)."
+    /// Whether the last incident lies in the requested time.
+    private var hasIncident: Bool {
+        guard let incident = log.incidents.last else { return false }
+        return reachesIntoReport(until: log.repair(after: incident)?.upperBound ?? log.now)
     }
 
-    private var removalsSentence: String? {
-        let removals = events.filter { $0.kind == .change && $0.level == .warning }
-        guard let first = removals.first else { return nil }
-        guard removals.count > 1 else { return "At \(clock(first.time)), \(first.subject): \(first.text)." }
-        return
-            "From \(clock(first.time)), \(removals.count.grouped) changes removed messages, consumers or definitions; "
-            + "the timeline lists them."
-    }
-
+    /// The diagnosis also finds queues that are down although Failover does not list them.
     private func affectedQueuesSentence(_ queues: [QueueOutage]) -> String? {
-        let queueNames = queues.map(\.name).distinctNames
-        guard !queueNames.isEmpty else {
-            return log.queues.isEmpty ? nil : "No queue that Warren measured was seen to fail."
-        }
-        return
-            "Of the queues that Warren measured, \(queueNames.listed) \(queueNames.count == 1 ? "was" : "were") affected."
+        let reported = digest.failedQueues.filter { $0.time.overlaps(requestedTimes) }.map(\.name)
+        let names = (queues.map(\.name) + reported).distinctNames
+        guard !names.isEmpty else { return log.queues.isEmpty ? nil : "No queue was seen to fail." }
+        return "\(names.listed) \(names.count == 1 ? "was" : "were") affected."
     }
 
     private var splitBrainSentence: String? {
@@ -236,13 +226,6 @@ private struct Report {
             "\($0) restarted after it was cut off. On RabbitMQ 3 this discards data held only on its side, such as "
                 + "messages of mirrored queues."
         }
-    }
-
-    private var remainingProblemsSentence: String? {
-        let openProblems = Verdict(lastState.problems).alarms.map(\.problem)
-        // A queue's problem whose start was not seen is older than the recording, so it is not part of the incident.
-        let remainingProblems = openProblems.filter { $0.kind.isOfCluster || $0.isBeginKnown }
-        return remainingProblems.isEmpty ? nil : "At the end: \(listed(remainingProblems.map(\.clause)))."
     }
 
     private func lossSentence(_ clients: ClusterTimeline.Clients) -> String {
@@ -628,7 +611,7 @@ private struct Report {
 
     /// What the recording cannot tell, as one sentence for each item of the section "Not measured".
     private var notMeasuredSentences: [String] {
-        var gaps = ["What became of the applications' own messages: only their publishers and consumers know."]
+        var gaps = ["What became of each of the applications' messages: only their publishers and consumers know."]
         if clients == nil { gaps.append("Lost and duplicated messages: no probe ran.") }
         if log.queues.isEmpty { gaps.append("The outages of queues: none was listed in Failover.") }
         if let total = lastState.queues.value?.totalCount, total > lastState.watched.count {
@@ -636,7 +619,9 @@ private struct Report {
             gaps.append("The leaders and the traffic of \(others) that Failover did not list.")
         }
         if log.isPolled { gaps += unmeasuredFlowSentences }
-        if log.hasDroppedEvents { gaps.append("Durations of the oldest failures: only the timeline has all events.") }
+        if log.hasDroppedEvents {
+            gaps.append("Durations of the oldest failures: only the digest and the timeline have all.")
+        }
         if lastState.areStatisticsOff { gaps.append("Rates and memory: the broker's statistics are off.") }
         let hasRequestedStart = requestedTimes.lowerBound.isFinite
         if hasRequestedStart, clients != nil {

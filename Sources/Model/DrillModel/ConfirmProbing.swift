@@ -16,7 +16,7 @@ package protocol ConfirmProbing: Sendable {
 /// What a probe has measured.
 package struct ProbeReading: Hashable, Sendable, Codable {
     /// The prefix of the names of all probes.
-    package static let prefix = "warren.probe."
+    package static let prefix = OwnObjects.probePrefix
     /// How often the probe publishes a message through each node to each of its queues.
     package static let interval = Duration.milliseconds(100)
     /// The `x-expires` of the probe's queues, so that the broker deletes them if the probe's process is killed.

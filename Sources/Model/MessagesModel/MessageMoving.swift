@@ -362,7 +362,7 @@ extension QueueInfo {
     /// Why another consumer would get none of its messages; nil if there is no known reason.
     package var obstacleToConsuming: String? {
         // The statistics may still list Warren's own consumers.
-        let others = (self.consumerDetails ?? []).filter { !$0.consumerTag.hasPrefix("warren.") }
+        let others = (self.consumerDetails ?? []).filter { !$0.isWarrensOwn }
         if others.contains(where: { $0.exclusive == true }) {
             return "\(self.name) has an exclusive consumer, so no other client can read it; stop that consumer first"
         }

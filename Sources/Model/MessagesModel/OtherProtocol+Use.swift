@@ -176,7 +176,7 @@ extension QueueInfo {
     fileprivate var hasKnownAMQP091Client: Bool {
         if self.messageStats?.publish?.value ?? 0 > 0 { return true }
         return (self.consumerDetails ?? []).contains { consumer in
-            consumer.channelDetails?.name?.isEmpty == false && !consumer.consumerTag.hasPrefix("warren.")
+            consumer.channelDetails?.name?.isEmpty == false && !consumer.isWarrensOwn
         }
     }
 }

@@ -1,4 +1,5 @@
 """The balance on real RabbitMQs, judged by what the applications have counted. LossTests has the same on scenes."""
+import concurrent.futures
 import itertools
 import json
 import re
@@ -9,19 +10,27 @@ import pika
 import pytest
 
 from applications import Application, failure, running_cluster
-from brokers import HERE, output, run
+from brokers import HERE, eventually, output, run
 
 pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize("has_metrics", [True, False])
-def test_random_applications_that_lose_messages_are_named_and_no_whole_one_is(binary, new_rabbitmq, has_metrics, seed, tmp_path, monkeypatch):
-    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+def test_random_applications_that_lose_messages_are_named_and_no_whole_one_is(binary, new_rabbitmq, has_metrics, seed, tmp_path):
     broker = new_rabbitmq("4.3", "--plugins", "rabbitmq_prometheus").start()
     metrics = ["--metrics", broker.ports["prometheus"][0]] * has_metrics
     ports = broker.ports["amqp"][0], broker.ports["http"][0]
-    score = output(sys.executable, HERE / "situations/lossy.py", binary, *ports, "--seed", seed, "--verbose", *metrics, seconds=900)
+    asked, done = tmp_path / "asked", tmp_path / "done"
+    restart = f"touch {asked}; until [ -e {done} ]; do sleep 1; done"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        run_of_script = pool.submit(
+            output, sys.executable, HERE / "situations/lossy.py", binary, *ports, "--seed", seed, "--verbose", "--restart", restart, *metrics,
+            seconds=1200)
+        eventually(lambda: asked.exists() or run_of_script.done(), "the time for the restart", 900)
+        broker.hurt(0, "crash")
+        broker.start_nodes([0])
+        done.touch()
+        score = run_of_script.result()
     print(score)
     named, losing, accused = map(int, re.search(r"check: (\d+) of (\d+) losing applications named; (\d+) of", score).groups())
     assert losing > 10 and named >= losing - 1 and accused == 0

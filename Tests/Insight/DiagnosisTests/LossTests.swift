@@ -44,7 +44,7 @@ struct LossTests {
         #expect(watch.alarms == [alarm])
     }
 
-    @Test("a loss in bursts stays one alarm between them, and becomes a note after they end")
+    @Test("a loss in bursts stays one alarm between them, and is a warning after they end")
     func bursts() throws {
         func build(_ scene: inout Scene) {
             let count = min(scene.time, 360) / 90
@@ -53,8 +53,10 @@ struct LossTests {
         var watch = try Watch(minutes: 8, build)
         #expect(watch.raised == ["critical dead-letters-lost orders"] && watch.alarms == watch.raised)
         try watch.pass(180, build)
-        #expect(watch.alarms.isEmpty)
-        #expect(watch.verdict.notes.first?.problem.summary.hasPrefix("lost 80 messages, the last") == true)
+        #expect(watch.alarms == ["warning dead-letters-lost orders"])
+        #expect(watch.summary.hasPrefix("lost 80 messages: rejected by its consumers; the loss stopped"))
+        try watch.pass(360, build)
+        #expect(watch.verdict.health == .healthy && watch.verdict.balance?.totals?.lost == 0)
     }
 
     @Test("one burst in the backlog does not hide a trickle of rejections")
@@ -66,14 +68,14 @@ struct LossTests {
         #expect(watch.alarms == ["critical dead-letters-lost orders"])
     }
 
-    @Test("a loss becomes a note as soon as its queue gets a dead-letter queue, and stays in the balance")
+    @Test("a loss is said to have stopped as soon as its queue gets a dead-letter queue, and stays in the balance")
     func repair() throws {
         var watch = try Watch(minutes: 4) { $0.consumed("orders", acked: 3 * $0.time, rejected: $0.time) }
         #expect(watch.alarms == ["critical dead-letters-lost orders"])
         try watch.pass(10) { rejecting(&$0, kept: $0.time - 240) }
-        #expect(watch.alarms.isEmpty && watch.verdict.notes.map(\.problem.kind).contains(.deadLettersLost))
+        #expect(watch.alarms == ["warning dead-letters-lost orders"] && watch.summary.contains("the loss stopped"))
         try watch.pass(120) { rejecting(&$0, kept: $0.time - 240) }
-        #expect(watch.raised.count { $0.contains("dead-letters-lost") } == 1)
+        #expect(watch.raised.count { $0.contains("critical dead-letters-lost") } == 1)
         #expect(watch.verdict.balance?.totals?.lost == 190)
     }
 
@@ -140,11 +142,12 @@ struct LossTests {
             $0.queue(
                 "orders", ["x-queue-type": "quorum"], unacked: 1,
                 more: ["consumers": 1, "message_stats": .object(counts)])
+            $0.channel("poller", ["get": 4 * $0.time + 1, "deliver_get": 4 * $0.time + 1])
         }
         #expect(watch.alarms == ["critical dead-letters-lost orders"])
     }
 
-    @Test("unroutable messages stay in the balance after their repair, as a note")
+    @Test("unroutable messages stay in the balance after their repair, as a warning")
     func unroutableEarlier() throws {
         let watch = try Watch(minutes: 6) {
             let lost = min($0.time, 120)
@@ -152,8 +155,8 @@ struct LossTests {
             $0.exchange("shop", to: ["orders"], in: 5 * $0.time, out: 5 * $0.time - lost)
             $0.vhostCounts = ["drop_unroutable": lost]
         }
-        #expect(watch.alarms.isEmpty && watch.verdict.balance?.totals?.lost == 120)
-        #expect(watch.verdict.notes.map(\.problem.summary) == ["120 messages matched no binding, the last 3m ago"])
+        #expect(watch.alarms == ["warning unroutable shop"] && watch.verdict.balance?.totals?.lost == 120)
+        #expect(watch.summary == "lost 120 messages: matched no binding; the loss stopped 3m ago")
     }
 
     @Test("a purge of a dead-letter queue is no loss, however busy its source is", arguments: [1, 3, 5, 8, 12, 30])
@@ -180,17 +183,11 @@ struct LossTests {
         #expect(watch.verdict.balance?.rows.map(\.count) == [40])
     }
 
-    private func counting(_ drops: [DropCause: Int], in scene: inout Scene) {
-        var counters = NodeCounters()
-        counters.drops = drops
-        scene.readings.append(.nodeCounters([counters]))
-    }
-
     @Test("the drops of a queue whose dead-letter exchange does not exist are reported once")
     func missingDeadLetterExchange() throws {
         let watch = try Watch(minutes: 4) {
             $0.consumed("orders", ["x-dead-letter-exchange": "nope"], acked: 3 * $0.time, rejected: $0.time)
-            counting([.rejected: $0.time], in: &$0)
+            $0.count([.rejected: $0.time])
         }
         #expect(watch.raised == ["critical dead-letters-lost orders"])
         #expect(watch.verdict.balance?.rows.map(\.place.name) == ["orders"])
@@ -200,32 +197,32 @@ struct LossTests {
     func repairWithNodeCounts() throws {
         var watch = try Watch(minutes: 4) {
             $0.consumed("orders", acked: 3 * $0.time, rejected: $0.time)
-            counting([.rejected: $0.time], in: &$0)
+            $0.count([.rejected: $0.time])
         }
         for _ in 0..<60 {
             try watch.pass(10) {
                 rejecting(&$0, kept: $0.time - 240)
-                counting([.rejected: 240], in: &$0)
+                $0.count([.rejected: 240])
             }
             #expect(watch.verdict.balance?.rows.allSatisfy { $0.place.name == "orders" } == true)
         }
         #expect(!watch.raised.contains("warning messages-disappear broker"))
     }
 
-    @Test("drops in an unknown queue list the uncounted queues that can have them, and become a note when they stop")
+    @Test("drops in an unknown queue list the uncounted queues that can have them, and stay a warning when they stop")
     func unplacedEarlier() throws {
         func build(_ scene: inout Scene) throws {
             for (name, settings) in [("events", ["x-max-length": 500] as Fields), ("jobs", [:])] {
                 scene.queue(name, settings, unread: 5 * scene.time)
                 try scene.link("\(name) reader", of: name, credit: 10, delivered: 4 * scene.time)
             }
-            counting([.overflowed: min(scene.time, 240)], in: &scene)
+            scene.count([.overflowed: min(scene.time, 240)])
         }
         var watch = try Watch(minutes: 4, build)
         #expect(watch.verdict.alarms.map { $0.problem.objects.map(\.name) } == [["broker", "events"]])
         try watch.pass(120, build)
-        #expect(watch.alarms.isEmpty && watch.verdict.balance?.rows.map(\.count) == [240])
-        #expect(watch.verdict.notes.map(\.problem.kind) == [.messagesDisappear])
+        #expect(watch.verdict.balance?.rows.map(\.count) == [240])
+        #expect(watch.alarms == ["warning messages-disappear broker"] && watch.summary.contains("the loss stopped"))
     }
 
     @Test("messages that are published and purged between two readings are not lost dead letters")
@@ -258,7 +255,7 @@ struct LossTests {
             let counts = ["publish": 3 * $0.time, "deliver_get": $0.time + returned, "ack": $0.time * 4 / 5]
             let stats = JSONValue.object(counts.mapValues(JSONValue.integer))
             $0.queue("orders", Self.toDeadLetters, ready: 2 * $0.time, more: ["message_stats": stats])
-            $0.consumer("worker", of: "orders", acked: $0.time * 4 / 5)
+            $0.consumer("worker", of: "orders", acked: $0.time * 4 / 5, other: $0.time / 5 + returned)
             $0.queue("orders.dlq", ready: $0.time / 5, more: ["message_stats": .null])
             $0.exchange("dead", to: ["orders.dlq"])
         }
@@ -304,6 +301,7 @@ struct LossTests {
             let gets = JSONValue.integer(2 * $0.time)
             let counts: Fields = ["publish": .integer(3 * $0.time), "get": gets, "deliver_get": gets, "ack": gets]
             $0.queue("messages", ["x-message-ttl": 5_000], more: ["message_stats": .object(counts)])
+            $0.channel("poller", ["get": 2 * $0.time, "deliver_get": 2 * $0.time])
             $0.exchange("delays")
         }
         #expect(watch.alarms == ["critical messages-expire messages"])
@@ -313,7 +311,7 @@ struct LossTests {
     func oldExpiry() throws {
         let watch = try Watch(minutes: 4) {
             $0.consumed("codes", ready: 20, unacked: 1, acked: $0.time, unread: $0.time)
-            counting([.expired: 500], in: &$0)
+            $0.count([.expired: 500])
         }
         #expect(watch.raised == ["warning messages-disappear codes"])
     }

@@ -151,13 +151,14 @@ struct NodeCountsTests {
         #expect(watch.verdict.notChecked.map(\.subject) == ["whether all publishes reach an exchange"])
     }
 
-    @Test("the problem ends soon after the exchange is back")
+    @Test("the problem says that the loss has stopped soon after the exchange is back")
     func repair() throws {
         var watch = try Watch(minutes: 2) { $0.readings = [.nodeCounters([NodeCounters(refused: $0.time)])] }
         #expect(watch.alarms == ["warning missing-exchange broker"])
+        #expect(watch.summary.hasPrefix("publishes are refused") && watch.summary.hasSuffix("the broker's log says why"))
         try watch.pass(60) { $0.readings = [.nodeCounters([NodeCounters(refused: 120)])] }
-        #expect(watch.alarms.isEmpty && watch.verdict.balance?.rows.map(\.count) == [120])
-        #expect(watch.verdict.notes.map(\.problem.summary) == ["120 messages reached no exchange, the last 50s ago"])
+        #expect(watch.alarms == watch.raised && watch.verdict.balance?.rows.map(\.count) == [120])
+        #expect(watch.summary == "lost 120 messages: refused by the broker; the loss stopped 50s ago")
         #expect(watch.verdict.balance?.totals == nil, "no queue was counted")
     }
 

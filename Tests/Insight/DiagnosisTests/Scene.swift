@@ -84,6 +84,21 @@ struct Scene {
         let gets = acked + rejected
         let counts = ["publish": acked + givenUp, "get": gets, "deliver_get": gets, "ack": acked, "get_empty": time]
         queue(name, more: ["message_stats": .object(Fields(counts: counts))])
+        channel("poller of \(name)", ["get": gets, "deliver_get": gets, "ack": acked])
+    }
+
+    /// Says when the node has started, in seconds since the first look.
+    mutating func start(at startTime: Int) {
+        var node = NodeInfo(name: "mq-1")
+        node.uptime = (time - startTime) * 1_000
+        readings.append(.resources([NodeResources(node)]))
+    }
+
+    /// Says how many messages the node has dropped.
+    mutating func count(_ drops: [DropCause: Int]) {
+        var counters = NodeCounters()
+        counters.drops = drops
+        readings.append(.nodeCounters([counters]))
     }
 
     /// Sets what the node uses, in MiB. Each limit is 1,000.
@@ -99,13 +114,13 @@ struct Scene {
     }
 
     /// Adds a consumer with its own channel and connection. `other` are the deliveries that it has given back.
+    /// The channel may `also` consume another queue.
     mutating func consumer(
         _ client: String, of queue: String, prefetch: Int = 10, unacked: Int = 0, acked: Int = 0, other: Int = 0,
-        more: Fields = [:], connection: Fields = [:]
+        also otherQueue: String? = nil, more: Fields = [:], connection: Fields = [:]
     ) {
         let counts = ["deliver_get": unacked + acked + other, "ack": acked]
-        channel(client, counts, more: ["messages_unacknowledged": .integer(unacked), "consumer_count": 1])
-        connections[connections.count - 1].merge(connection) { $1 }
+        channel(client, counts, more: ["messages_unacknowledged": .integer(unacked), "consumer_count": otherQueue == nil ? 1 : 2], connection: connection)
         consumers.append(
             [
                 "queue": .object(["vhost": "/", "name": .string(queue)]), "consumer_tag": .string(client),
@@ -115,6 +130,8 @@ struct Scene {
                     "name": .string("\(client) (1)"), "connection_name": .string(client), "number": 1,
                 ]),
             ] + more)
+        guard let otherQueue else { return }
+        consumers.append(consumers[consumers.count - 1] + ["queue": .object(["vhost": "/", "name": .string(otherQueue)])])
     }
 
     /// Adds an AMQP 1.0 client with one session, whose links consume a queue.
@@ -143,8 +160,8 @@ struct Scene {
     }
 
     /// Adds a channel with its own connection.
-    mutating func channel(_ client: String, _ counts: [String: Int], more: Fields = [:]) {
-        connection(client)
+    mutating func channel(_ client: String, _ counts: [String: Int], more: Fields = [:], connection fields: Fields = [:]) {
+        connection(client, more: fields)
         channels.append(
             [
                 "vhost": "/", "name": .string("\(client) (1)"), "message_stats": .object(Fields(counts: counts)),
@@ -173,16 +190,33 @@ struct Scene {
         bindings += queues.map { BindingInfo(vhost: "/", source: name, destination: $0, routingKey: "key") }
     }
 
-    func allReadings() throws -> [Reading] {
-        let listed = queues.map { queue in
+    func listedQueues() throws -> [QueueInfo] {
+        try queues.map { queue in
             let count = consumers.count { $0["queue"] == .object(["vhost": "/", "name": queue["name"] ?? .null]) }
-            return ["consumers": .integer(count)] + queue
+            return try QueueInfo(fields: ["consumers": .integer(count)] + queue)
         }
+    }
+
+    /// The queues of the last of some scenes, which are ten seconds apart, with the samples that RabbitMQ would have kept.
+    static func samples(of scenes: [Scene]) throws -> [Reading] {
+        let newestFirst = try scenes.reversed().map { try $0.listedQueues() }
+        return newestFirst[0].indices.map { index in
+            func series(_ figure: (QueueInfo) -> Int?) -> [Int] { newestFirst.map { figure($0[index]) ?? 0 } }
+            let figures = [
+                "messages": series(\.messages), "messages_ready": series(\.messagesReady),
+                "publish": series(\.messageStats?.publish?.value), "ack": series(\.messageStats?.ack?.value),
+                "deliver_get": series(\.messageStats?.deliverGet?.value),
+            ]
+            return .queue(newestFirst[0][index], past: KeptCounters(figures: figures))
+        }
+    }
+
+    func allReadings() throws -> [Reading] {
         let vhost: Fields = ["name": "/", "message_stats": .object(Fields(counts: vhostCounts))]
         let own: [Reading] = try [
             .overview(Overview(fields: overview)), .nodes(nodes), .vhosts([VhostInfo(fields: vhost)]),
             .policies(policies),
-            .queues(listed.map(QueueInfo.init(fields:))), .exchanges(exchanges.map(ExchangeInfo.init(fields:))),
+            .queues(listedQueues()), .exchanges(exchanges.map(ExchangeInfo.init(fields:))),
             .bindings(bindings),
             .connections(connections.map(ConnectionInfo.init(fields:))),
             .consumers(consumers.map(ConsumerInfo.init(fields:))),

@@ -278,7 +278,7 @@ extension ConsoleState {
         // The Contexts panel shows a problem and an age in each of its rows, so it needs no overall message.
         if panel == .contexts { return nil }
         // If the broker's lists are stalled, every panel except Events shows the note that explains why.
-        if let note = heldListsNote { return panel == .events ? nil : note }
+        if let note = heldListsNote { return [.events, .timeline].contains(panel) ? nil : note }
         let age = dataAge.age.map { " The data is \(Figures.age($0)) old." } ?? ""
         switch monitor.status {
         case .unreachable(let error): return error.message + ". Retrying." + age

@@ -9,7 +9,7 @@ struct ActionMenu: ConsoleDialog {
     private static let linesPerPage = 10
     /// The panels whose rows are identified by a number or a key that means nothing to the user.
     private static let panelsWithoutNames: Set<PanelID> = [
-        .events, .diagnosis, .audit, .upgrade, .definitions, .consumers, .messages,
+        .events, .timeline, .diagnosis, .audit, .upgrade, .definitions, .consumers, .messages,
     ]
 
     let title: String

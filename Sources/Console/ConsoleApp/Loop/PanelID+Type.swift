@@ -35,6 +35,7 @@ extension PanelID {
         case .audit: AuditPanel.self
         case .drills: DrillsPanel.self
         case .events: EventsPanel.self
+        case .timeline: TimelinePanel.self
         }
     }
 
@@ -59,7 +60,8 @@ extension PanelID {
 
     /// Whether recordings contain this panel's data, so that the panel is available in a replay.
     var isRecorded: Bool {
-        [.overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .diagnosis, .events].contains(self)
+        [.overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .diagnosis, .events, .timeline]
+            .contains(self)
     }
 
     /// The conditions for opening the panel.

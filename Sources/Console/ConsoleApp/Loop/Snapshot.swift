@@ -180,7 +180,7 @@ extension Snapshot {
     /// Draws a panel from a state of the monitor. For the Events panel, it first loads the events of earlier runs.
     init(of monitor: MonitorState, settings: ConsoleSettings, size: Size, panel: PanelID = .queues) {
         var state = ConsoleState(settings: settings, monitor: monitor, size: size, panel: panel, isSnapshot: true)
-        if panel == .events { state.restore(settings.earlierEvents()) }
+        if panel == .events || panel == .timeline { state.restore(settings.earlierEvents()) }
         self.init(state: state)
     }
 }

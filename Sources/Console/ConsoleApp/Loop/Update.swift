@@ -132,7 +132,7 @@ extension ConsoleState {
         let isIdle = now - max(inputAt, statusAt) > Self.settlingTime && dialog == nil && opening == nil
         let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
         guard isIdle, isLive else { return false }
-        let panelChangesBetweenPolls = [.messages, .contexts, .events].contains(panel)
+        let panelChangesBetweenPolls = [.messages, .contexts, .events, .timeline].contains(panel)
         if panelChangesBetweenPolls { return false }
         guard monitor.cluster.nodes.allSatisfy(\.isServing), !hasWork else { return false }
         let isUnlockRunningOut = writeGuard.lock.openFor(at: now) != nil
@@ -290,6 +290,7 @@ extension BrokerOperation {
     fileprivate var intervention: Intervention? {
         switch self {
         case .deleteQueue(let id): .deletedQueue(id)
+        case .purgeQueue(let id): .purgedQueue(id)
         case .closeConnection(let name): .closedConnection(name)
         default: nil
         }

@@ -33,9 +33,15 @@ struct Bell: Sendable {
         /// The present problems that are new, or more severe than when they were reported.
         var waiting: [Verdict.Line] {
             present.filter { line in
-                let knownSeverity = known[line.problem.key]?.severity ?? .info
+                let knownSeverity = known[line.problem.identity]?.severity ?? .info
                 return line.severity > knownSeverity
             }
+        }
+
+        /// Notes that the user knows of a problem. A loss that it causes is then no news when it outlasts the problem.
+        mutating func noteKnown(_ line: Verdict.Line, at now: Duration) {
+            known[line.problem.identity] = (line.severity, now)
+            for loss in line.effects where loss.kind.losesMessages { known[loss.identity] = (loss.severity, now) }
         }
     }
 
@@ -79,27 +85,27 @@ struct Bell: Sendable {
     /// Whether a reported problem still existed when its broker was last observed.
     func isPresent(_ call: Call) -> Bool {
         guard let source = sources[call.context] else { return false }
-        return source.present.contains { $0.problem.key == call.line.problem.key }
+        return source.present.contains { $0.problem.identity == call.line.problem.identity }
     }
 
     /// Records the current problems of a broker, and starts or extends the wait before a notification if one is new.
     /// `context` is nil for the broker on the screen.
     mutating func observe(_ alarms: [Verdict.Line], on context: String?, at now: Duration) {
         var source = sources[context] ?? Source(since: now)
-        let alreadyWaiting = Set(source.waiting.map(\.problem.key))
+        let alreadyWaiting = Set(source.waiting.map(\.problem.identity))
         // Forget a reported problem only once it has been absent for longer than `memory`. At this point, `present`
         // still holds the problems of the previous observation.
-        for line in source.present { source.known[line.problem.key]?.seenAt = now }
+        for problem in source.present.flatMap(\.problems) { source.known[problem.identity]?.seenAt = now }
         source.known = source.known.filter { now - $0.value.seenAt <= Self.memory }
         source.present = alarms
         // `waiting` is computed from `present`, so it now reflects the new alarms.
-        let newlyWaiting = source.waiting.filter { !alreadyWaiting.contains($0.problem.key) }
+        let newlyWaiting = source.waiting.filter { !alreadyWaiting.contains($0.problem.identity) }
         for line in newlyWaiting {
             let isFirstObservation = sources[context] == nil
             let existed = isFirstObservation || Self.existedBeforeConnecting(line.problem, to: source, at: now)
             if existed, !reportsExisting {
                 // Treat the problem as already reported.
-                source.known[line.problem.key] = (line.severity, now)
+                source.noteKnown(line, at: now)
             } else {
                 appeared = (first: appeared?.first ?? now, last: now)
             }
@@ -140,7 +146,7 @@ struct Bell: Sendable {
         let calls = sourcesByName.flatMap { context, source in
             source.waiting.map { Call(context: context, line: $0) }
         }
-        for call in calls { sources[call.context]?.known[call.line.problem.key] = (call.line.severity, now) }
+        for call in calls { sources[call.context]?.noteKnown(call.line, at: now) }
         appeared = nil
         if !calls.isEmpty { notifiedAt = now }
         return calls.sorted { $0.line.isWorse(than: $1.line) }
@@ -155,7 +161,7 @@ extension ConsoleState {
         observeOwnProblems(&bell)
         observeOtherContexts(&bell)
         let dueCalls = bell.removeDue(at: now, refresh: liveMonitor.overview.interval)
-        let notice = Notice(dueCalls, on: contextName)
+        let notice = Notice(dueCalls, on: contextName, hasSeveralVhosts: liveMonitor.hasSeveralVhosts)
         if let worstCall = dueCalls.first, let notice {
             // The status message leaves out the name of the context if that is the one on the screen.
             let text =

@@ -30,15 +30,18 @@ struct Notice: Hashable, Sendable {
     /// The worst problem, and how many more there are.
     var summary: String { lines[0] + Figures.andMore(count - 1, before: " (", after: ")") }
 
-    /// Nil without problems. `currentContext` names the context on the screen.
-    init?(_ problems: [Bell.Call], on currentContext: String) {
+    /// Nil without problems. `currentContext` names the context on the screen, and `hasSeveralVhosts` is about that.
+    init?(_ problems: [Bell.Call], on currentContext: String, hasSeveralVhosts: Bool = false) {
         guard !problems.isEmpty else { return nil }
         kind = .problem
         contexts = Set(problems.map { $0.context ?? currentContext }).sorted()
         count = problems.count
         lines = problems.prefix(Self.maxLines).map { call in
-            Self.line(
-                call.line.problems.prefix(2).map(\.sentence).joined(separator: " "), on: call.context ?? currentContext)
+            let line = call.line
+            let namesVhost = line.problem.subject.vhost != "/" || (hasSeveralVhosts && call.context == nil)
+            let worstEffect = line.effects.first { $0.severity == line.severity } ?? line.effects.first
+            let sentences = [line.problem.sentence(namingVhost: namesVhost), worstEffect?.sentence].compactMap { $0 }
+            return Self.line(sentences.joined(separator: " "), on: call.context ?? currentContext)
         }
     }
 

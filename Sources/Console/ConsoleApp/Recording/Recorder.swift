@@ -9,7 +9,7 @@ import WarrenPanelKit
 import WarrenRecording
 import WarrenReports
 
-/// Writes what a console or a watcher has seen to disk: to the broker's history, and to a recording.
+/// Writes what a console has seen to disk: to the broker's history, and to a recording.
 struct Recorder {
     /// Each is nil if it is not kept.
     var history: HistoryWriter?
@@ -17,22 +17,19 @@ struct Recorder {
     /// The time of the last state that the history has got.
     private(set) var savedAt: Duration?
 
-    /// Writes the newest state, and the events and the moments that have not been saved yet.
+    /// Writes the newest state, and the events and the moments that have not been saved yet. With `isLast`, it also writes
+    /// the newest state as a moment, and closes the files.
     ///
     /// - Throws: If the recording cannot be written. It ends then, so that is thrown only once.
-    mutating func save(_ state: MonitorState, _ past: StateHistory, _ events: [LoggedEvent], of broker: String) throws {
-        if state.time != savedAt || !events.isEmpty { history?.add(state, events) }
-        savedAt = state.time
-        let writer = writer.take()
-        try writer?.add(past, events, of: broker)
-        self.writer = writer
-    }
-
-    /// With `isLast`, it also writes the newest state as a moment, and closes the files.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) throws {
         if isLast { state.past.finishPendingMoment() }
         defer { if isLast { close() } }
-        try save(state.liveMonitor, state.past, state.eventHistory.takeUnsaved(), of: state.brokerName)
+        let events = state.eventHistory.takeUnsaved()
+        if state.liveMonitor.time != savedAt || !events.isEmpty { history?.add(state.liveMonitor, events) }
+        savedAt = state.liveMonitor.time
+        let writer = writer.take()
+        try writer?.add(state.past, events, of: state.brokerName)
+        self.writer = writer
     }
 
     func close() {
@@ -77,6 +74,7 @@ extension ConsoleState {
     mutating func restore(_ events: [LoggedEvent]) {
         eventHistory.restore(events)
         updateList(of: .events)
+        updateList(of: .timeline)
     }
 
     /// Adds an event for a change that the user made or attempted.
@@ -89,6 +87,10 @@ extension ConsoleState {
             event.level = .warning
             event.text += error.leavesResultUnknown ? "; the result is unknown" : "; it failed"
         }
+        event.vhost = liveMonitor.vhostToName(consoleOrder.target.vhost)
+        let key = "\(event.text) \(event.vhost ?? "")"
+        event.topic = LoggedEvent.Topic(
+            .change, key: key, headline: event.text.capitalizedFirst, since: wallTime, until: wallTime)
         eventHistory.add([event])
     }
 }

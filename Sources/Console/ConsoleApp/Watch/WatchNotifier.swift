@@ -32,8 +32,11 @@ struct WatchNotifier {
         let alarms = check.problems(from: .warning).filter { !$0.problem.isRecalled }
         bell.observe(alarms, on: nil, at: now)
         let calls = bell.removeDue(at: now, refresh: state.overview.interval)
-        for call in calls { reported[call.line.problem.key] = now }
-        let notices = [Notice(calls, on: broker), noticeOfUnknown(check, at: now), noticeOfEnds(state)]
+        for call in calls { reported[call.line.problem.identity] = now }
+        let notices = [
+            Notice(calls, on: broker, hasSeveralVhosts: state.hasSeveralVhosts), noticeOfUnknown(check, at: now),
+            noticeOfEnds(state),
+        ]
         return notices.compactMap { $0 }
     }
 
@@ -54,13 +57,17 @@ struct WatchNotifier {
     private mutating func noticeOfEnds(_ state: MonitorState) -> Notice? {
         let log = state.problems
         // A problem that is muted now, or has become the effect of another, has not ended.
-        for problem in log.open where problem.severity > .info { reported[problem.key]? = state.time }
+        for problem in log.open where problem.severity > .info { reported[problem.identity]? = state.time }
         let goneKeys = reported.filter { state.time - $0.value >= Self.endPatience }.keys
         for key in goneKeys { reported[key] = nil }
         let ended = goneKeys.compactMap(log.end)
         guard sendsEnds, !ended.isEmpty else { return nil }
         // The user believes that it is over, so it is news if it comes back.
-        for problem in ended { bell.forget(problem.key) }
-        return Notice(.ended, ended.map { "ended: \($0.title): \($0.cause.summary)." }.sorted(), on: broker)
+        for problem in ended { bell.forget(problem.identity) }
+        let texts = ended.map { problem in
+            let title = problem.title(namingVhost: state.vhostToName(problem.subject.vhost) != nil)
+            return "ended: \(title): \(problem.cause.summary)."
+        }
+        return Notice(.ended, texts.sorted(), on: broker)
     }
 }

@@ -52,8 +52,11 @@ package final class Watcher: Sendable {
     private let states: AsyncStream<MonitorState>
     private let latest = Mutex<(state: MonitorState, mutes: Mutes?)?>(nil)
     private let tell: @Sendable (LoggedEvent) -> Void
-    private let warn: @Sendable (String) -> Void
+    package let warn: @Sendable (String) -> Void
+    private let output: Outlet
 
+    /// Both closures are called on a thread of their own, so that they may block without delaying a notification.
+    ///
     /// - Parameters:
     ///   - tell: Called with each event.
     ///   - warn: Called with a sentence about a failure that the watcher outlasts.
@@ -62,8 +65,15 @@ package final class Watcher: Sendable {
         warn: @escaping @Sendable (String) -> Void
     ) {
         self.settings = settings
-        self.tell = tell
-        self.warn = warn
+        let output = Outlet()
+        self.output = output
+        self.tell = { event in
+            output.run { skipped in
+                if skipped > 0 { warn("\(skipped.counting("line")) could not be printed; the history has the events") }
+                tell(event)
+            }
+        }
+        self.warn = { text in output.run { _ in warn(text) } }
         let (states, continuation) = AsyncStream.makeStream(
             of: MonitorState.self, bufferingPolicy: .bufferingNewest(Self.maxPendingStates))
         self.states = states
@@ -94,23 +104,22 @@ package final class Watcher: Sendable {
         let polling = Task { [client] in await client.run() }
         defer { polling.cancel() }
         if let (probe, name) = settings.probe { await client.probe(probe, named: name) }
-        var recorder = Recorder(
-            history: settings.history.map { HistoryWriter($0, report: warn) }, writer: settings.recording)
-        var past = StateHistory()
+        let history = settings.history.map { HistoryWriter($0, report: warn) }
+        var recorder = settings.recording.map { BackgroundRecorder($0, of: settings.name, warn: warn) }
         var failure: (any Error)?
-        do { try await watch(recorder: &recorder, past: &past) } catch { failure = error }
+        do { try await watch(history: history, recorder: &recorder) } catch { failure = error }
         // Stop the probe and write the last moment, even after a failure.
         await client.probe(nil, named: nil)
-        past.finishPendingMoment()
-        defer { recorder.close() }
-        outlastingFailure { try recorder.writer?.add(past, [], of: settings.name) }
+        history?.close()
+        recorder?.close()
+        output.finish()
         if let failure { throw failure }
     }
 
-    private func watch(recorder: inout Recorder, past: inout StateHistory) async throws {
+    private func watch(history: HistoryWriter?, recorder: inout BackgroundRecorder?) async throws {
         let commands = NotifyCommands(settings.notify, warn: warn)
         var notifier = WatchNotifier(of: settings.name, sendsEnds: settings.notify.sendsEnds)
-        var eventHistory = EventHistory()
+        var eventHistory = EventHistory(vhost: settings.vhost)
         var mutes = MutesReader(file: settings.preferences, broker: settings.name)
         var countedAt: Duration?
         // Only a vhost that is missing at the start is an error. If it is deleted later, the watch continues.
@@ -138,18 +147,14 @@ package final class Watcher: Sendable {
             eventHistory.add(notices.compactMap { $0.event(at: state.wallTime) })
             let events = eventHistory.takeUnsaved()
             events.forEach(tell)
-            if recorder.writer != nil { past.record(state) }
-            outlastingFailure { try recorder.save(state, past, events, of: settings.name) }
+            history?.add(state, events)
+            recorder?.add(state, events)
         }
     }
 
     private func check(of state: MonitorState, _ mutes: Mutes?) -> Check {
         let muting = Muting(mutes, lossyQueues: settings.lossyQueues, state)
         return Check(state, muting: muting, vhost: settings.vhost, hasTimeout: false)
-    }
-
-    private func outlastingFailure(_ work: () throws -> Void) {
-        do { try work() } catch { warn("\(error)") }
     }
 
     /// Whether the broker has listed the vhost; false until the list arrives. Throws if the list lacks the vhost.

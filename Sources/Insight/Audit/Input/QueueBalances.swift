@@ -76,7 +76,10 @@ struct QueueBalances: Sendable {
         for group in groups {
             let histories = group.queues.compactMap { pasts[$0] }
             let ttl = group.queues.filter(counter.mayLoseExpired).compactMap(counter.ttl).min()
-            guard histories.count == group.queues.count, let balance = counter.balance(of: histories, ttl: ttl) else {
+            let firstSigns = group.targets.compactMap { pasts[$0]?.balanceSamples.firstSignOfLife }
+            guard histories.count == group.queues.count,
+                let balance = counter.balance(of: histories, ttl: ttl, after: firstSigns.max())
+            else {
                 uncounted.formUnion(group.sources)
                 continue
             }
@@ -84,7 +87,11 @@ struct QueueBalances: Sendable {
             guard let loss = balance.loss, loss.duration > 0,
                 let source = group.sources.max(by: { departures[$0]?.missing ?? 0 < departures[$1]?.missing ?? 0 })
             else { continue }
-            losses[source] = (loss.count, group.sources)
+            if counter.isBorneOut(loss, in: group, pasts) {
+                losses[source] = (loss.count, group.sources)
+            } else {
+                uncounted.formUnion(group.sources)
+            }
         }
         return uncounted
     }
@@ -97,6 +104,7 @@ struct QueueBalances: Sendable {
         private let since: Double
         /// The vhosts in which a framework publishes a copy of each message that it polls and rejects.
         private let copyingVhosts: Set<String>
+        private let channelsByVhost: [String?: [ChannelInfo]]
 
         init(_ snapshot: BrokerSnapshot, measured: [QueueInfo]) {
             view = BrokerView(
@@ -108,6 +116,7 @@ struct QueueBalances: Sendable {
 
             let retryExchanges = snapshot.exchanges.filter { FrameworkProfile.Purpose.retryExchange.matches($0.name) }
             copyingVhosts = Set(retryExchanges.map(\.vhost))
+            channelsByVhost = Dictionary(grouping: snapshot.channels, by: \.vhost)
         }
 
         /// The samples reach back to times in which an MQTT client may have been connected. Copies take the diagnosis's
@@ -129,8 +138,25 @@ struct QueueBalances: Sendable {
             view[id].map { !view.routing.routesAllDeadLetters(of: id, $0.rules) } ?? false
         }
 
-        func balance(of pasts: [KeptCounters], ttl: Double?) -> Balance? {
-            Balance(pasts.map(\.balanceSamples), timing: timing, since: since, ttl: ttl)
+        func balance(of pasts: [KeptCounters], ttl: Double?, after start: Double? = nil) -> Balance? {
+            Balance(pasts.map(\.balanceSamples), timing: timing, since: max(since, start ?? since), ttl: ttl)
+        }
+
+        /// False if the messages may have been finished on channels that have closed, and no queue is set to drop any.
+        func isBorneOut(_ loss: Loss, in group: QueueGroup, _ pasts: [QueueID: KeptCounters]) -> Bool {
+            let queues = group.queues.compactMap { view[$0] }
+            if queues.contains(where: { $0.rules.limitsLength || $0.rules.messageTTL != nil }) { return true }
+            let openSince = queues.map { queue in
+                let channels = channelsByVhost[queue.id.vhost, default: []].filter {
+                    $0.mayTakeMessages(of: queue.info, consumers: queue.listedConsumers ?? [])
+                }
+                let counts = pasts[queue.id]?.figures["deliver_get"] ?? []
+                let deliveries = counts.indices.reversed().map { (-Double($0 * KeptCounters.step), counts[$0]) }
+                return timing.openSince(
+                    deliveries, byOpenChannels: channels.reduce(0) { $0 &+ ($1.messageStats?.deliverGet?.value ?? 0) },
+                    asOf: 0)
+            }
+            return timing.confirms(loss, channelsOpenSince: openSince.max() ?? -.infinity)
         }
     }
 }

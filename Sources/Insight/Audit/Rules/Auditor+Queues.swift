@@ -33,8 +33,10 @@ extension Auditor {
         }
         // A negative count is invalid, and subtracting it could overflow.
         guard persistentBytes >= 0, totalBytes > persistentBytes else { return nil }
+        // A few messages in a queue that nothing consumes are left over, often from a test in the management UI.
+        let isLeftOver = (queue.info.messages ?? .max) <= Balance.tolerance && (consumers[queue.id] ?? []).isEmpty
         return finding(
-            .transientMessages, .critical, queue,
+            .transientMessages, isLeftOver ? .note : .critical, queue,
             loss:
                 "\((totalBytes - persistentBytes).grouped) of its \(totalBytes.counting("byte")) are transient messages: they are lost "
                 + "when its node restarts.",

@@ -89,7 +89,22 @@ struct Auditor {
             allFindings +=
                 deadLetterFindings(for: queue, routes: routes, findings: findingsByQueue) + consumerFindings(for: queue)
         }
-        return allFindings
+        return mergingLeftOvers(in: allFindings)
+    }
+
+    /// Makes one finding for each vhost of those about a few left-over transient messages.
+    private func mergingLeftOvers(in findings: [Finding]) -> [Finding] {
+        func isLeftOver(_ finding: Finding) -> Bool { finding.rule == .transientMessages && finding.severity == .note }
+        let merged = Dictionary(grouping: findings.filter(isLeftOver), by: \.subject.id.vhost).values.map { group in
+            guard group.count > 1, let first = group.min(by: { $0.subject.id < $1.subject.id }) else { return group[0] }
+            let queues = group.map(\.subject.id).sorted()
+            return Finding(
+                rule: first.rule, severity: .note, path: first.path, subject: first.subject,
+                loss:
+                    "\(queues.count.grouped) queues without consumers (\(queues.map(\.name).listed)) hold a few transient messages: they are lost in a restart.",
+                remedy: first.remedy, queues: queues)
+        }
+        return findings.filter { !isLeftOver($0) } + merged
     }
 
     /// A finding about a queue. Its path is the exchange of the queue's first binding, the queue, and then the steps in

@@ -56,7 +56,7 @@ package struct FailoverTimeline: Hashable, Sendable {
                 if wasDown || isInMinority { 3 } else if smallSide != nil { 2 } else if leaderlessTime != nil { 1 } else
                 { 0 }
             let isStillDown = wasDown && leader == nil
-            let interruption = max(flow?.pause?.length ?? 0, downTime?.least ?? 0)
+            let interruption = max(flow?.interruption ?? 0, downTime?.least ?? 0)
             return (isStillDown ? 1 : 0, interruption, unavailability, leaderlessTime?.least ?? 0)
         }
 

@@ -1,4 +1,4 @@
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// The traffic of one queue in the cells of a timeline, and what it says about the queue's deliveries.
 package struct FlowLine: Hashable, Sendable {
@@ -7,6 +7,8 @@ package struct FlowLine: Hashable, Sendable {
         case paused(DeliveryPause)
         /// Consumers got messages, and no message waited for long without a delivery.
         case moving
+        /// The queue had steady traffic before the failure, and then none for this long: its clients were away.
+        case silent(Milliseconds)
         /// Messages waited without a delivery, but nothing shows that a failure was the cause.
         case waiting
         /// The queue had neither a backlog nor deliveries.
@@ -26,6 +28,11 @@ package struct FlowLine: Hashable, Sendable {
 
     /// Whether a pause would have been seen.
     package var isMeasured: Bool { delivery != .unknown && delivery != .notMeasured }
+
+    /// For how long it had no deliveries, with or without messages.
+    package var interruption: Milliseconds {
+        if case .silent(let length) = delivery { length } else { pause?.length ?? 0 }
+    }
 
     package var pause: DeliveryPause? { if case .paused(let pause) = delivery { pause } else { nil } }
 
@@ -73,6 +80,10 @@ package struct FlowLine: Hashable, Sendable {
         let longestWait = observed.split { $0.isMoving || $0.depth <= 0 }.map(\.count).max() ?? 0
         if longestWait >= minSteps { return .waiting }
         // The first step began before the failure.
+        let firstIndex = QueueFlow.index(at: times.lowerBound)
+        let wasBusy = (1...minSteps).allSatisfy { samples[firstIndex - $0]?.isMoving == true }
+        let longestSilence = observed.split(whereSeparator: \.isMoving).map(\.count).max() ?? 0
+        if wasBusy, longestSilence >= minSteps { return .silent(QueueFlow.step * Double(longestSilence)) }
         return observed.dropFirst().contains(where: \.isMoving) ? .moving : .idle
     }
 }

@@ -5,26 +5,38 @@ import WarrenTopology
 /// What has become of the messages of the last ten minutes. A message counts once for each queue that it reaches, and
 /// once if it reaches none.
 package struct BalanceSheet: Hashable, Sendable, Codable {
-    /// The sum for one vhost, or for all. `published` equals the other four figures together. The arithmetic wraps, because
-    /// a recording can have any numbers.
+    /// The sum for one vhost, or for all. The arithmetic wraps, because a recording can have any numbers.
     package struct Totals: Hashable, Sendable, Codable {
         package var published = 0
         /// Acknowledged, or delivered with automatic acks.
         package var finished = 0
-        /// Purged, or dropped by a queue or an exchange that is meant to.
+        /// Purged, deleted with their queue, or dropped by a queue that is meant to.
         package var removed = 0
         package var lost = 0
         /// The whole seconds that the longest of its balances covers.
         package var seconds = 0
+        /// The measured change of the backlog. Like the next two, it is nil in recordings from before version 0.7.
+        var growth: Int?
+        var removedByOthers: Int?
+        var lostAsIntended: Int?
 
-        /// The rest: by how many messages the queues have grown, plus any difference that is too small to prove a loss.
-        package var waiting: Int { published &- finished &- removed &- lost }
+        /// By how many messages the queues have grown.
+        package var waiting: Int { growth ?? rest }
+        /// What the other figures leave of `published`: differences that prove no loss, and the timing of the readings.
+        package var unaccounted: Int { rest &- waiting }
+        /// The part of `removed` that neither Warren nor a setting of the queue is known to have caused.
+        package var vanished: Int { removedByOthers ?? 0 }
+        /// The part of `lost` that raises no alarm.
+        package var intended: Int { lostAsIntended ?? 0 }
+
+        private var rest: Int { published &- finished &- removed &- lost }
 
         fileprivate static func + (left: Totals, right: Totals) -> Totals {
             Totals(
                 published: left.published &+ right.published, finished: left.finished &+ right.finished,
                 removed: left.removed &+ right.removed, lost: left.lost &+ right.lost,
-                seconds: max(left.seconds, right.seconds))
+                seconds: max(left.seconds, right.seconds), growth: left.waiting &+ right.waiting,
+                removedByOthers: left.vanished &+ right.vanished, lostAsIntended: left.intended &+ right.intended)
         }
     }
 
@@ -89,27 +101,64 @@ package struct BalanceSheet: Hashable, Sendable, Codable {
 extension BalanceSheet {
     /// `problems` are those that are open. They say which unroutable messages are lost, and at which exchange.
     init(_ facts: Facts, problems: [Problem]) {
-        let balances = facts.balances
-        for entry in balances.entries {
-            let balance = entry.balance
-            let totals = Totals(
-                published: balance.entered - entry.passedOn, finished: balance.left, removed: entry.removed,
-                lost: entry.lost,
-                seconds: Int(balance.period))
-            add(totals, in: entry.queues[0].vhost)
+        for entry in facts.balances.entries { add(entry, facts) }
+        for (vhost, totals) in facts.endedTraffic.totals(at: facts.now) { add(totals, in: vhost) }
+        for loss in facts.balances.losses {
+            addLoss(
+                loss.count, at: .queue(loss.queue), loss.how, isUncounted: loss.predatesBalance,
+                isIntended: loss.isDeliberate)
         }
-        for loss in balances.losses {
-            rows.append(Row(place: .queue(loss.queue), count: loss.count, how: loss.how))
-            // The balance of a repaired queue no longer has these messages.
-            if loss.isRepaired { add(Totals(published: loss.count, lost: loss.count), in: loss.queue.vhost) }
+        add(facts.backlogWatch.vanished)
+        for problem in problems {
+            guard let loss = problem.cause as? any LossOutsideBalances else { continue }
+            addLoss(
+                loss.lostCount, at: problem.subject, loss.how, isUncounted: true, isIntended: problem.severity == .info)
         }
-        for case (let place, let loss as any LossOutsideBalances) in problems.map({ ($0.subject, $0.cause) }) {
-            rows.append(Row(place: place, count: loss.lostCount, how: loss.how))
-            add(Totals(published: loss.lostCount, lost: loss.lostCount), in: place.vhostName)
-        }
-        rows.sort { ($1.count, $0.place.id) < ($0.count, $1.place.id) }
+        rows.sort { ($1.count, $0.place.id, $0.how) < ($0.count, $1.place.id, $1.how) }
 
         for queues in facts.uncountedQueues.values { uncountedByVhost.merge(queues, uniquingKeysWith: +) }
+    }
+
+    private mutating func add(_ entry: Balances.Entry, _ facts: Facts) {
+        let watch = facts.backlogWatch
+        let purges = entry.falls.filter { !watch.explains($0, in: entry.queues[0], facts) }
+        let ofOthers = purges.filter { fall in
+            !entry.queues.contains { watch.hasWarrenEmptied($0, during: fall.time, facts) }
+        }
+        let balance = entry.balance
+        let totals = Totals(
+            published: balance.entered - entry.passedOn, finished: balance.left,
+            removed: purges.reduce(entry.dropped) { $0 + $1.count }, seconds: Int(balance.period),
+            growth: balance.growth,
+            removedByOthers: ofOthers.reduce(0) { $0 + $1.count })
+        add(totals, in: entry.queues[0].vhost)
+    }
+
+    /// Intended losses get one row for each exchange, and the others one for each queue and cause.
+    private mutating func add(_ vanished: [VanishedBacklog]) {
+        for deletion in vanished where !deletion.isLoss {
+            let byOthers = deletion.cause == .deletion ? deletion.count : 0
+            add(Totals(removed: deletion.count, growth: 0, removedByOthers: byOthers), in: deletion.queue.vhost)
+        }
+        var counts: [Row: Int] = [:]
+        for loss in vanished where loss.isLoss {
+            let exchange = loss.intendedAt.map { BrokerObject(.exchange, $0, in: loss.queue.vhost) }
+            let how = exchange == nil ? loss.how : "gone with temporary queues, as intended"
+            counts[Row(place: exchange ?? .queue(loss.queue), count: 0, how: how), default: 0] += loss.count
+        }
+        for (row, count) in counts {
+            addLoss(count, at: row.place, row.how, isUncounted: false, isIntended: row.place.type == .exchange)
+        }
+    }
+
+    /// `isUncounted` says that no other figure has these messages as published.
+    private mutating func addLoss(
+        _ count: Int, at place: BrokerObject, _ how: String, isUncounted: Bool, isIntended: Bool
+    ) {
+        rows.append(Row(place: place, count: count, how: how))
+        let totals = Totals(
+            published: isUncounted ? count : 0, lost: count, growth: 0, lostAsIntended: isIntended ? count : 0)
+        add(totals, in: place.vhostName)
     }
 
     private mutating func add(_ totals: Totals, in vhost: String) {
@@ -127,5 +176,5 @@ protocol LossOutsideBalances {
 
 extension BrokerObject {
     /// The vhost that the object is, or is in; empty if it has none.
-    fileprivate var vhostName: String { type == .vhost ? name : vhost }
+    package var vhostName: String { type == .vhost ? name : vhost }
 }

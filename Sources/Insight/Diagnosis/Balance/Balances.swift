@@ -10,20 +10,18 @@ struct Balances {
     struct Entry {
         let queues: [QueueID]
         let balance: Balance
-        /// The messages that are missing without being lost, because they were purged or their queue is meant to drop
-        /// them.
-        var removed: Int
-        var lost = 0
+        /// The messages that their queue is meant to drop.
+        var dropped = 0
+        var falls: [Balance.Fall]
         /// The dead letters that are counted as publishes again in the queues that they reach.
         var passedOn = 0
     }
 
-    /// The sum of a group's deliveries shows a loss only if that is at most this many times what the whole sum misses.
-    private static let maxSharperRatio = 3
-
     private(set) var entries: [Entry] = []
     /// The losses of the last ten minutes, except for the intended ones.
     private(set) var losses: [QueueLoss] = []
+    /// The differences that may be no loss.
+    private(set) var unaccounted: [QueueLoss] = []
     /// The queues whose sum cannot be made.
     private(set) var uncounted: [QueueID: BalanceSheet.Obstacle] = [:]
     /// The dead-letter targets whose history is shorter than that of their sources.
@@ -43,9 +41,17 @@ struct Balances {
         let joined = Set(groups.flatMap(\.queues) + unfollowed)
         for queue in queues where !joined.contains(queue.id) { add(whole: queue) }
 
-        // A balance begins anew when settings or routes change, but what was lost before stays lost.
-        let current = Set(losses.map(\.queue))
-        losses += facts.balanceMemory.losses.filter { !current.contains($0.queue) }.compactMap { $0.afterRepair(facts) }
+        retainEarlierLosses(facts)
+    }
+
+    /// What was proven to be lost stays lost, whatever has become of its queue or its channels.
+    private mutating func retainEarlierLosses(_ facts: Facts) {
+        let current = Set(losses.flatMap(\.members))
+        let doubted = Set(unaccounted.flatMap(\.members))
+        let earlier = facts.balanceMemory.losses.filter { !current.contains($0.queue) }
+        let retained = earlier.compactMap { doubted.contains($0.queue) ? $0.stopped(facts) : $0.retained(facts) }
+        unaccounted.removeAll { doubt in retained.contains { doubt.members.contains($0.queue) } }
+        losses += retained
     }
 
     /// The numbers of queues whose sum cannot be made, including those that were not read.
@@ -69,7 +75,7 @@ struct Balances {
             // A dead-letter queue has a surplus by design, which is no reason for doubt.
             if !balance.hasSurplus {
                 let passedOn = balance.loss?.count ?? 0
-                entries.append(Entry(queues: [queue.id], balance: balance, removed: balance.purged, passedOn: passedOn))
+                entries.append(Entry(queues: [queue.id], balance: balance, falls: balance.falls, passedOn: passedOn))
             } else if queue.facts.deadLetterSources[queue.id] == nil {
                 uncounted[queue.id] = .otherPublishers
             }
@@ -85,47 +91,25 @@ struct Balances {
         let sourcesEnd = sources.map(\.history.end).min() ?? 0
         targetsWithoutHistory += members.filter { $0.lacksHistory(until: sourcesEnd) }.map(\.id)
 
-        // Where dead letters count as publishes, any publish to a target may be one of them.
-        let recounted = facts.observed.traits.has(.omitsArrivingDeadLetters) ? [] : group.targets
-        let ttl = members.filter(\.mayLoseExpired).compactMap(\.ttl).min()
-        let since = members.map(\.countedSince).max() ?? 0
-        func sum(_ figures: (QueueID, StatsSample) -> (entered: Int, left: Int, held: Int)) -> Balance? {
-            let histories = members.map { member in member.samples { figures(member.id, $0) } }
-            return Balance(
-                histories, timing: facts.timing, since: since, ttl: ttl, wasLosing: members.contains(where: \.wasLosing)
-            )
-        }
-        func allFigures(of id: QueueID, _ sample: StatsSample) -> (entered: Int, left: Int, held: Int) {
-            (recounted.contains(id) ? 0 : sample.published, sample.settled, sample.stored)
-        }
-        guard let balance = sum(allFigures)
-        else {
-            for id in group.sources { uncounted[id] = .brief }
-            return
-        }
-        var course = balance.loss
-        // The timing of a source's backlog can hide a small loss of rejected messages. A sum without it is sharper.
-        if course == nil, balance.missing > Balance.tolerance, group.targets.isDisjoint(with: group.sources) {
-            let ofDeliveries = sum { group.sources.contains($0) ? $1.deliveryFigures : allFigures(of: $0, $1) }
-            // It also misses messages that were requeued behind the backlog, so the whole sum must bear it out.
-            course = ofDeliveries?.loss.flatMap { $0.count <= Self.maxSharperRatio * balance.missing ? $0 : nil }
-        }
-        var entry = Entry(queues: group.queues, balance: balance, removed: balance.purged)
-        switch QueueLoss.judge(course, in: balance, of: members, group: group) {
-        case .whole where balance.hasSurplus:
-            for id in group.sources { uncounted[id] = .otherPublishers }
-            return
+        guard let sum = GroupBalance(group, members: members, facts) else { return leaveOut(group, for: .brief) }
+        var entry = Entry(queues: group.queues, balance: sum.balance, falls: sum.balance.falls)
+        switch sum.meaning {
+        case .whole where sum.balance.hasSurplus: return leaveOut(group, for: .otherPublishers)
+        case .doubtful: return leaveOut(group, for: .otherConsumers)
         case .whole: break
-        case .intended: entry.removed += balance.missing
-        case .doubtful:
-            for id in group.sources { uncounted[id] = .otherConsumers }
-            return
+        case .intended: entry.dropped = sum.balance.missing
+        case .vanished(let fall): entry.falls.append(fall)
+        case .unaccounted(let difference): unaccounted.append(difference)
         case .lost(let loss):
-            entry.lost = loss.count
-            entry.removed += balance.missing - loss.count
+            // The others are the messages of which a framework has made a copy.
+            if case .givenUp = loss.reason { entry.dropped = sum.balance.missing - loss.count }
             losses.append(loss)
         }
         entries.append(entry)
+    }
+
+    private mutating func leaveOut(_ group: QueueGroup, for obstacle: BalanceSheet.Obstacle) {
+        for id in group.sources { uncounted[id] = obstacle }
     }
 }
 
@@ -143,7 +127,13 @@ struct BalanceMemory: Sendable {
     /// The members of each group whose loss was going on.
     fileprivate private(set) var losingQueues: Set<QueueID> = []
 
+    /// When a known queue was last seen to explain the nodes' drops of each kind.
+    private(set) var explainedUntil: [DropCause: Seconds] = [:]
+
     mutating func update(_ facts: Facts) {
+        for (cause, drops) in facts.observed.nodeCounts?.drops ?? [:] where drops.change(over: Balance.span) > 0 {
+            if UnplacedDrops.areExplained(cause, facts) { explainedUntil[cause] = facts.now }
+        }
         losses = facts.balances.losses
         losingQueues = Set(losses.filter(\.continues).flatMap(\.members))
         let ids = Set(routes.keys).union(facts.balances.routes.keys)
@@ -183,11 +173,11 @@ extension QueueFacts {
     }
 
     /// Whether a message that expires may reach no queue.
-    fileprivate var mayLoseExpired: Bool {
+    var mayLoseExpired: Bool {
         deadLetterFate.isLost || facts.routing?.routesAllDeadLetters(of: id, rules) == false
     }
 
-    fileprivate var wasLosing: Bool {
+    var wasLosing: Bool {
         facts.balanceMemory.losingQueues.contains(id) || facts.recalledLosses.contains(object)
     }
 
@@ -212,7 +202,7 @@ extension QueueFacts {
             : nil
     }
 
-    fileprivate func samples(_ figures: Balances.Figures) -> [Balance.Sample] {
+    func samples(_ figures: Balances.Figures) -> [Balance.Sample] {
         history.rows.map { row in
             let (entered, left, held) = figures(row.value)
             return Balance.Sample(from: row.time, until: row.until, entered: entered, left: left, held: held)

@@ -13,10 +13,16 @@ enum LossReason {
             }
         }
         // No queue was seen to drop a message. If none can, the dead letters are lost between two of them.
-        let source = busiestFirst[0]
+        let sources = busiestFirst.filter { group.sources.contains($0.id) }
+        let dropping = members.filter { $0.mayDropUnseen(getsDeadLetters: group.targets.contains($0.id)) }
+        guard let source = sources.first(where: \.mayMisrouteDeadLetters) ?? (sources.count == 1 ? sources[0] : nil)
+        else {
+            // The routes convict none of several sources, so only the place that they share can be named.
+            let shared = members.first { group.targets.contains($0.id) }
+            return (dropping.first ?? shared ?? busiestFirst[0], .unknown)
+        }
         let targets = (source.balanceTargets ?? []).map(\.name)
-        let canAnyDrop = members.contains { $0.mayDropUnseen(getsDeadLetters: group.targets.contains($0.id)) }
-        return (source, targets.isEmpty || canAnyDrop ? .unknown : .notDeadLettered(targets: targets))
+        return (source, targets.isEmpty || !dropping.isEmpty ? .unknown : .notDeadLettered(targets: targets))
     }
 }
 
@@ -26,6 +32,13 @@ extension QueueFacts {
     private static let minBacklogShare = 0.5
     /// Undelivered messages are the main loss if they are at least this share of those that seem to be rejected.
     private static let minUnreadShare = 0.25
+
+    /// Whether its routes allow a dead letter to reach no queue. RabbitMQ also drops one that returns to where it came from
+    /// without having been rejected.
+    var mayMisrouteDeadLetters: Bool {
+        let canReturn = deadLetterTargets.contains { $0.balanceTargets?.contains(id) == true }
+        return canReturn || facts.routing?.routesAllDeadLetters(of: id, rules) != true
+    }
 
     /// How this queue is proven to lose messages; nil if it is not. No counter shows the arrival of dead letters, so
     /// only the settings and the depth of their queue can show that it drops them.

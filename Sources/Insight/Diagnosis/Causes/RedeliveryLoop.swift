@@ -26,6 +26,8 @@ struct RedeliveryLoop: ProblemRule {
     let forwarder: Forwarder?
     /// The client of the queue's only consumer; empty if there are several, because any of them may be at fault.
     let clients: [Client]
+    /// The queue's delivery limit, if the message has passed it because the broker does not count nacks.
+    let idleLimit: Int?
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
@@ -43,7 +45,7 @@ struct RedeliveryLoop: ProblemRule {
                 period: loop.period,
                 isCrashing: isCrashing,
                 forwarder: facts.connectedForwarders.first { $0.consumes(queue.id) },
-                clients: clientsAtFault)
+                clients: clientsAtFault, idleLimit: idleLimit(of: queue))
             // Include the users of crashing consumers, so that their connection churn is shown as an effect of the
             // loop.
             let users = cause.isCrashing ? clients.compactMap { $0.user.map { BrokerObject(.user, $0) } } : []
@@ -51,6 +53,18 @@ struct RedeliveryLoop: ProblemRule {
                 loop.isLoop ? .warning : .info, queue.object, with: users, lasted: loop.seconds,
                 chart: (.redeliveries, queue.history.map(\.redelivered)))
         }
+    }
+
+    private static func idleLimit(of queue: QueueFacts) -> Int? {
+        guard queue.facts.observed.traits.has(.uncountedRequeues), let limit = queue.rules.deliveryLimit, limit >= 0
+        else { return nil }
+        let redeliveries = queue.history.map(\.redelivered).change(over: Balance.span)
+        // A limit that worked would have ended each message's loop by now.
+        let mostHeld = queue.total.values(from: Balance.span).max() ?? 0
+        let departed = queue.history.map { $0.published - $0.stored }.change(over: Balance.span)
+        let finished = queue.settled.change(over: Balance.span)
+        let looping = mostHeld + max(0, departed - finished)
+        return Double(redeliveries) > Double(looping) * (Double(limit) + 1) ? limit : nil
     }
 
     var summary: String {
@@ -74,7 +88,12 @@ struct RedeliveryLoop: ProblemRule {
     }
 
     var outlook: String? {
-        "It continues until the message is removed or reaches a delivery limit. Restarting the consumer does not help."
+        guard let idleLimit else {
+            return
+                "It continues until the message is removed or reaches a delivery limit. Restarting the consumer does not help."
+        }
+        return
+            "The delivery limit of \(idleLimit) will never strike: this broker counts basic.reject, but not basic.nack."
     }
 
     var remedies: [Remedy] {

@@ -25,6 +25,9 @@ final class Facts {
     var absences: [QueueID: [Absence]] = [:]
     /// See ``RecoveryWatch/unseenReturns``. It is set with ``absences``.
     var unseenReturns: [QueueID] = []
+    /// What has become of the queues that have ended. Both are set before the rules are applied.
+    var backlogWatch = BacklogWatch()
+    var endedTraffic = EndedTraffic()
     private let open: [Problem.Key: Problem]
     private var cachedQueues: [QueueID: QueueFacts] = [:]
 
@@ -72,6 +75,8 @@ final class Facts {
     }
 
     func isOpen(_ kind: Problem.Kind, _ subject: BrokerObject) -> Bool { problem(kind, of: subject) != nil }
+
+    func openSubjects(of kind: Problem.Kind) -> [BrokerObject] { open.keys.filter { $0.kind == kind }.map(\.subject) }
 
     func isOpen(_ kind: Problem.Kind) -> Bool { open.keys.contains { $0.kind == kind } }
 
@@ -136,9 +141,9 @@ final class Facts {
 
     /// Whether a queue belongs in ``queues``. A queue whose settings have not been read yet does not.
     private func isJudged(_ id: QueueID, _ record: QueueRecord) -> Bool {
-        let isWarrensOwn = id.name.hasPrefix("warren.")
+
         let areSettingsKnown = record.rules != nil
-        guard record.type != .stream, !isWarrensOwn, !id.isInternalDelayQueue, areSettingsKnown else {
+        guard record.type != .stream, !id.isWarrensOwn, !id.isInternalDelayQueue, areSettingsKnown else {
             return false
         }
         // Until the routing is known, a queue without consumers cannot be told from a dead-letter or delay queue.
@@ -199,6 +204,15 @@ final class Facts {
     var uncopiedShares: [ExactName: Double] = [:]
 
     // MARK: Clients
+
+    lazy var ownHolds = observed.clients.ownHolds
+
+    /// The queues that each channel consumes.
+    lazy var queuesByChannel: [String?: Set<QueueID>] = observed.queues.records.reduce(into: [:]) { queues, entry in
+        for consumer in entry.value.consumers ?? [] {
+            queues[consumer.channelDetails?.name, default: []].insert(entry.key)
+        }
+    }
 
     /// The requests about individual clients, vhosts and nodes that the rules need, including those not yet due.
     lazy var clientQuestions = DetailRequest.aboutClients(self) + DetailRequest.nodeCountersQuestions(self)

@@ -51,6 +51,27 @@ extension QueueFacts {
         }.sorted { $0.seconds > $1.seconds }
     }
 
+    /// For how long a channel that also consumes other queues has held messages, and has acknowledged no more than those
+    /// queues explain, while the other consumers did this queue's work.
+    private func stallOnSharedChannel(of consumer: Consumer) -> Seconds {
+        guard let channel = consumer.channel, consumers.count > 1 else { return 0 }
+        let heldFor = channel.duration { $0.unacked > 0 }
+        guard heldFor >= facts.periods.trend else { return 0 }
+        let others = facts.queuesByChannel[consumer.info.channelDetails?.name, default: []].subtracting([id])
+            .compactMap(facts.queue)
+        // What the channel holds must be this queue's.
+        guard !others.isEmpty, others.allSatisfy({ $0.history.duration { $0.unacked > 0 } < facts.periods.trend })
+        else { return 0 }
+        let periods = facts.periods.forTrends.prefix { period in
+            let acks = channel.map(\.settled).change(over: period)
+            let ofOthers = others.reduce(0) { $0 + $1.settled.change(over: period) }
+            let fairShare = settled.change(over: period) / consumers.count
+            return period <= heldFor && acks <= ofOthers
+                && Double(fairShare) > Habit.jobMargin * Double(acks + Balance.tolerance)
+        }
+        return periods.last ?? 0
+    }
+
     /// How many messages a consumer holds, and for how long it has acknowledged none; nil if it is not stalled.
     /// `queueStall` is how long the queue as a whole has been stalled.
     private func stall(of consumer: Consumer, queueStall: Seconds) -> Stall? {
@@ -64,7 +85,7 @@ extension QueueFacts {
         let channelStall =
             (consumer.channel?.stalledFor ?? 0)
             - facts.observed.possibleAge(ofChannel: consumer.info.channelDetails?.name)
-        let attributableChannelStall = isOnlyConsumerOfChannel ? channelStall : 0
+        let attributableChannelStall = isOnlyConsumerOfChannel ? channelStall : stallOnSharedChannel(of: consumer)
         // A consumer whose channel holds no messages has no part in the queue's stall.
         let stallByQueue = channelUnacked == 0 ? 0 : queueStall
         // The consumer cannot have been stalled for longer than the queue has had unacknowledged messages. Allow

@@ -36,6 +36,7 @@ final class QueueFacts: QueueUsage {
     let latest: StatsSample
     unowned let facts: Facts
     private let backlog: Backlog?
+    private let isHeldByWarren: Bool
 
     init(_ id: QueueID, _ record: QueueRecord, _ facts: Facts) {
         self.id = id
@@ -48,6 +49,9 @@ final class QueueFacts: QueueUsage {
             latest.setLevels(ready: backlog.ready, unacked: backlog.unacknowledged, total: backlog.total)
             record.separateScheduled(in: &latest)
         }
+        // What Warren's browser holds goes back to the queue, so it is still waiting.
+        isHeldByWarren = record.isHeld(byOwn: facts.ownHolds[id.vhost.exact])
+        if isHeldByWarren { latest.ready += exchange(&latest.unacked, with: 0) }
         self.backlog = backlog
         self.latest = latest
         rules = record.rules ?? QueueRules(type: nil, arguments: [:], policy: [:], on: facts.observed.traits)
@@ -63,7 +67,12 @@ final class QueueFacts: QueueUsage {
     lazy var settled = history.map(\.settled)
 
     /// The change of its ready messages per second over the last minute.
-    lazy var growth = backlog?.growth ?? ready.rate(over: Backlog.period)
+    lazy var growth: Double = {
+        // Messages that Warren takes and puts back are no growth.
+        let wasInOwnUse = facts.now - (record.ownUse?.upperBound ?? -.infinity) < 2 * Backlog.period
+        if wasInOwnUse { return total.rate(over: Backlog.period) }
+        return backlog?.growth ?? ready.rate(over: Backlog.period)
+    }()
 
     lazy var age = MessageAge(self)
 
@@ -78,7 +87,11 @@ final class QueueFacts: QueueUsage {
 
     // MARK: Consumers
 
-    var hasConsumers: Bool { (record.consumerCount ?? 0) > 0 }
+    /// Whether it has a consumer other than Warren itself. A quorum queue also counts the browser as one.
+    var hasConsumers: Bool {
+        let ownCount = record.consumers?.count(where: \.isWarrensOwn) ?? 0
+        return (record.consumerCount ?? 0) > ownCount && !isHeldByWarren
+    }
 
     /// Whether its messages are taken with `basic.get` alone.
     var isOnlyPolled: Bool {
@@ -86,11 +99,11 @@ final class QueueFacts: QueueUsage {
         return record.info?.isOnlyPolled(listedConsumers: record.consumers?.count ?? 0) == true
     }
     var listedConsumers: [ConsumerInfo]? { record.consumers }
-    var hadConsumers: Bool { record.consumedAt != nil }
+    var hadConsumers: Bool { record.consumedAt != nil && !isOnlyReadByWarren }
     var wasPublishedTo: Bool { latest.published > 0 }
     var hasLostUnreadMessages: Bool { latest.unread > 0 }
     /// Whether it ever had a consumer, as far as the broker remembers.
-    var wasConsumed: Bool { record.consumedAt != nil || latest.settled > 0 }
+    var wasConsumed: Bool { (record.consumedAt != nil || latest.settled > 0) && !isOnlyReadByWarren }
 
     /// The consumers that get messages and must acknowledge them, without Warren's own.
     lazy var consumers: [Consumer] = {
@@ -171,8 +184,12 @@ final class QueueFacts: QueueUsage {
     }()
 
     var isReadByApplication: Bool {
+        guard !isOnlyReadByWarren else { return false }
         let distinctPollCounts = history.map(\.emptyPolls).rows.count
-        return record.hadApplication || distinctPollCounts > Self.maxManualPolls
+        // A person empties a queue once. An application keeps it empty while messages arrive.
+        let samples = history.rows.map(\.value)
+        let timesKeptEmpty = zip(samples, samples.dropFirst()).count { $1.settled > $0.settled && $1.ready == 0 }
+        return record.hadApplication || max(distinctPollCounts, timesKeptEmpty) > Self.maxManualPolls
     }
 
     /// Whether queues with consumers get the same messages: they share a binding with this queue and have a similar
@@ -276,6 +293,23 @@ final class QueueFacts: QueueUsage {
     /// The part of ``departures`` that was delivered, and not acknowledged.
     lazy var rejections = balance(of: \.deliveryFigures)
 
+    /// Since when no channel that took its messages is known to have closed; minus infinity if none is.
+    var channelsOpenSince: Seconds {
+        guard facts.observed.traits.has(.missesAcksOfClosedChannels) else { return -.infinity }
+        let counts = record.consumerCounts
+        let lastLeftAt = counts.notFallenFor < counts.span ? counts.end - counts.notFallenFor : -.infinity
+        let areChannelsKnown = facts.has(.channels) && facts.observed.seesAllClients
+        if !areChannelsKnown, hasConsumers || isOnlyPolled { return lastLeftAt }
+        let channels = facts.channels(in: id.vhost).filter {
+            $0.info.mayTakeMessages(of: record.info, consumers: record.consumers ?? [])
+        }
+        let deliveries = delivered.rows.filter { $0.until >= history.end - Balance.span }.map { ($0.time, $0.value) }
+        let openSince = facts.timing.openSince(
+            deliveries, byOpenChannels: channels.reduce(0) { $0 + ($1.history.last?.delivered ?? 0) },
+            asOf: channels.map(\.history.end).min() ?? facts.now)
+        return max(lastLeftAt, openSince)
+    }
+
     /// The messages that keep leaving the queue without being delivered; nil if none do.
     var ongoingUnread: Loss? { undelivered?.loss.flatMap { facts.continues($0) ? $0 : nil } }
     /// The messages that its consumers keep rejecting; nil if they do not.
@@ -316,8 +350,4 @@ final class QueueFacts: QueueUsage {
         let usesPriorities = record.info?.messagesByPriority?.keys.contains { $0 != Self.defaultPriority } == true
         return rules["max-priority"] != nil || usesPriorities
     }
-}
-
-extension ConsumerInfo {
-    var isWarrensOwn: Bool { consumerTag.hasPrefix("warren.") }
 }

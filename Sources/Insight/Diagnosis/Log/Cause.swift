@@ -15,6 +15,8 @@ package protocol Cause: Sendable {
     var size: Double { get }
     /// The clients that are at fault.
     var clients: [Client] { get }
+    /// The share of its subject's messages that it concerns; nil if that is not known.
+    var share: Double? { get }
 }
 
 extension Cause {
@@ -22,6 +24,7 @@ extension Cause {
     /// With this constant size, a problem counts as worse only if its severity rises.
     package var size: Double { 0 }
     package var clients: [Client] { [] }
+    package var share: Double? { nil }
 }
 
 /// Something that a person can do about a problem.
@@ -98,7 +101,7 @@ extension ProblemRule {
 /// A problem as a rule detects it in one evaluation. The log turns successive detections into a ``Problem``.
 struct Detection {
     var key: Problem.Key
-    let severity: Problem.Severity
+    var severity: Problem.Severity
     let objects: [BrokerObject]
     let cause: any Cause
     let lasted: Seconds
@@ -106,6 +109,17 @@ struct Detection {
     /// Whether `lasted` reaches back to the real beginning of the problem. If nil, the log works this out from the
     /// times of the evidence.
     var isBeginKnown: Bool?
+    /// For a loss that is over, the seconds since it stopped.
+    var stoppedFor: Seconds?
+
+    /// The detection of a loss that stopped some seconds ago, or goes on if they are nil. One that is over is no longer
+    /// critical, but stays a warning for as long as it is in the ten minutes.
+    func stopped(ago seconds: Seconds?) -> Detection {
+        var detection = self
+        detection.stoppedFor = seconds
+        if seconds != nil { detection.severity = min(severity, .warning) }
+        return detection
+    }
 }
 
 extension Problem {
@@ -158,6 +172,8 @@ extension Problem {
         case workRepeats = "work-repeats"
         case workWaits = "work-waits"
         case messagesDisappear = "messages-disappear"
+        case backlogLost = "backlog-lost"
+        case unaccounted
         case unroutable
         case missingExchange = "missing-exchange"
         case publisherHeldBack = "publisher-held-back"
@@ -219,6 +235,8 @@ extension Problem {
             case .workRepeats: WorkRepeats.self
             case .workWaits: WorkWaits.self
             case .messagesDisappear: MessagesDisappear.self
+            case .backlogLost: BacklogLost.self
+            case .unaccounted: Unaccounted.self
             case .unroutable: Unroutable.self
             case .missingExchange: MissingExchange.self
             case .publisherHeldBack: PublisherHeldBack.self
@@ -247,7 +265,7 @@ extension Problem {
         package var losesMessages: Bool {
             [
                 .deadLettersLost, .messagesExpire, .messagesDisappear, .queueFull, .unroutable, .shovelWithoutTarget,
-                .missingExchange,
+                .missingExchange, .backlogLost,
             ]
             .contains(self)
         }

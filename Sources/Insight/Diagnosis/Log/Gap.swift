@@ -76,6 +76,8 @@ package enum Gap: Hashable, Sendable, Codable {
     case dueTimesUnknown([QueueID])
     /// A node has failed, and the broker does not count the publishers of these queues, such as MQTT clients.
     case returnUnseen([QueueID])
+    /// These streams have readers that do not use the stream protocol, and so report no offset.
+    case readersUnmeasured([QueueID])
     /// These patterns of wait limits match no queue.
     case unusedLimits([String])
     /// These objects look suspicious, and were not observed for long enough to tell whether they have a problem.
@@ -166,6 +168,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .progressUnseen(let ids): "the progress of \(ids.map(\.name).listed)"
         case .dueTimesUnknown(let ids): "whether the scheduled messages of \(ids.map(\.name).listed) expire"
         case .returnUnseen(let ids): "whether the publishers of \(ids.map(\.name).listed) are back"
+        case .readersUnmeasured(let ids): "whether the readers of \(ids.map(\.name).listed) keep up"
         case .healthUnread: "whether the nodes accept new clients"
         case .unusedLimits(let patterns): "the wait limit for \(patterns.listed)"
         case .visitorsUnknown: "short-lived connections"
@@ -224,6 +227,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .progressUnseen: "messages wait, none has been finished yet, and the broker keeps no history"
         case .dueTimesUnknown: "the broker does not report when they are due"
         case .returnUnseen: "a node has failed, and the broker does not count their messages"
+        case .readersUnmeasured: "the broker reports the lag only of readers that use the stream protocol"
         case .healthUnread: "the health checks are not complete"
         case .unusedLimits: "no queue has such a name"
         case .visitorsUnknown: "the broker counts them, but does not show whose they are"
@@ -258,6 +262,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .progressUnseen(let ids): return ids.narrowed(to: vhost).map(Gap.progressUnseen)
         case .dueTimesUnknown(let ids): return ids.narrowed(to: vhost).map(Gap.dueTimesUnknown)
         case .returnUnseen(let ids): return ids.narrowed(to: vhost).map(Gap.returnUnseen)
+        case .readersUnmeasured(let ids): return ids.narrowed(to: vhost).map(Gap.readersUnmeasured)
         case .publishesUnaccounted: return self
         case .healthUnread: return self
         case .otherVhosts: return nil
@@ -423,7 +428,7 @@ package enum Gap: Hashable, Sendable, Codable {
         if !facts.unseenReturns.isEmpty { gaps.append(.returnUnseen(facts.unseenReturns)) }
         let shovels = observed.forwarding.shovels.filter(\.value.hidesItsTarget).keys.sorted()
         if !shovels.isEmpty { gaps.append(.shovelTargetsUnknown(shovels)) }
-        if let gap = MissingExchange.gap(facts) { gaps.append(gap) }
+        gaps += [MissingExchange.gap(facts), StreamLag.gap(facts)].compactMap { $0 }
         if !facts.vhostsWithReplies.isEmpty {
             gaps.append(.directReplies(vhosts: facts.vhostsWithReplies.map(\.wrappedValue).sorted()))
         }

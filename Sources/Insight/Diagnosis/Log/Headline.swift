@@ -9,8 +9,9 @@ extension Problem {
 
     /// What is wrong, in a few words: "Consumers are too slow".
     package var headline: String {
+        if stoppedAt != nil { return Kind.backlogLost.headline }
         // These kinds are critical only while messages are really lost, rather than dead-lettered or returned.
-        kind.losesMessages && severity == .critical ? "Messages are being lost" : kind.headline
+        return kind.losesMessages && severity == .critical ? "Messages are being lost" : kind.headline
     }
 
     /// The figure of its cause, unless that is no longer current.
@@ -73,6 +74,8 @@ extension Problem.Kind {
         case .workRepeats: "Work is being repeated"
         case .workWaits: "Messages are waiting"
         case .messagesDisappear: "Messages disappear"
+        case .backlogLost: "Messages were lost"
+        case .unaccounted: "Messages unaccounted for"
         case .unroutable: "Messages reach no queue"
         case .missingExchange: "Publishes are refused"
         case .publisherHeldBack: "A publisher is throttled"

@@ -66,6 +66,10 @@ package struct Problem: Sendable {
     package internal(set) var freshness = Freshness.current
     /// When the problem ended; nil while it lasts.
     package internal(set) var end: Seconds?
+    /// When a loss stopped; nil while it goes on. Its problem ends ten minutes later.
+    package internal(set) var stoppedAt: Seconds?
+    /// The key that it had before the object at fault was found.
+    var formerKey: Key?
     /// Whether only an earlier run has found it so far.
     package internal(set) var isRecalled = false
     /// Whether it has ended only because its subject now has another problem.
@@ -99,6 +103,8 @@ package struct Problem: Sendable {
     /// Whether it has become a note only because it is old. It has not ended, and must not be announced as ended.
     package var hasLapsed: Bool { kind == .notRecovered && severity == .info }
 
+    /// Stays the same for as long as the problem lasts.
+    package var identity: Key { formerKey ?? key }
     package var kind: Kind { key.kind }
     package var subject: BrokerObject { key.subject }
 }
@@ -265,6 +271,10 @@ extension Problem: Codable {
         /// Missing in files from before version 0.6.
         let keyFigure: String?
         let consumers: [Consumer]?
+        /// Missing in files from before version 0.7.
+        let stoppedAt: Seconds?
+        let formerKey: Skippable<Key>?
+        let share: Double?
 
         var figure: String { keyFigure ?? summary }
     }
@@ -276,7 +286,8 @@ extension Problem: Codable {
             key: record.key, severity: record.severity, objects: record.objects, cause: record,
             parent: record.parent?.value,
             begin: record.begin, isBeginKnown: record.isBeginKnown, foundAt: record.foundAt, seenAt: record.seenAt,
-            freshness: record.freshness ?? .current, oldestMessage: record.oldestMessage,
+            freshness: record.freshness ?? .current, stoppedAt: record.stoppedAt, formerKey: record.formerKey?.value,
+            oldestMessage: record.oldestMessage,
             precedingChanges: record.precedingChanges?.wrappedValue ?? [], consumers: record.consumers ?? [])
     }
 
@@ -289,7 +300,7 @@ extension Problem: Codable {
             isBeginKnown: isBeginKnown, summary: cause.summary, evidence: cause.evidence, outlook: cause.outlook,
             remedies: cause.remedies, clients: cause.clients, freshness: freshness, oldestMessage: oldestMessage,
             precedingChanges: KnownElements(wrappedValue: precedingChanges), keyFigure: cause.figure,
-            consumers: consumers
+            consumers: consumers, stoppedAt: stoppedAt, formerKey: formerKey.map(Skippable.init), share: cause.share
         ).encode(to: encoder)
     }
 }

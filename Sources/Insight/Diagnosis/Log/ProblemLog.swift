@@ -68,7 +68,7 @@ package struct ProblemLog: Sendable, Codable {
     /// The problem of a former alarm, if it has ended or has become a note. Nil if it is not over, because another
     /// problem of the same object has replaced it, or because it has merely grown old.
     package func end(ofAlarm key: Problem.Key) -> Problem? {
-        (ended + open).last { $0.key == key }.flatMap { $0.isSuperseded || $0.hasLapsed ? nil : $0 }
+        (ended + open).last { $0.identity == key }.flatMap { $0.isSuperseded || $0.hasLapsed ? nil : $0 }
     }
 
     /// Opens the problems of an earlier run. Each keeps its start if a rule finds it again, and otherwise ends as any
@@ -94,8 +94,11 @@ package struct ProblemLog: Sendable, Codable {
             guard let old = previousProblems[detection.key], old.isRecalled else { return true }
             return detection.severity >= old.severity || hasEnded(old, facts)
         }
+        let detectedKeys = Set(weighty.map(\.key))
         open = weighty.map { detection in
-            Problem(detection, continuing: previousProblems.removeValue(forKey: detection.key), facts)
+            let vaguerKey = detection.key.vaguer.flatMap { detectedKeys.contains($0) ? nil : $0 }
+            let oldKey = previousProblems[detection.key] == nil ? vaguerKey : detection.key
+            return Problem(detection, continuing: oldKey.flatMap { previousProblems.removeValue(forKey: $0) }, facts)
         }
         endOrKeep(undetected: Array(previousProblems.values), facts)
         for index in open.indices where open[index].lacksFreshData(facts.observed) { open[index].freshness = .stale }
@@ -179,7 +182,8 @@ package struct ProblemLog: Sendable, Codable {
         // fails to find it only because there are no readings.
         if problem.kind.isOfCluster { return observed.contactFailure == nil }
         let isQueueDeleted = problem.subject.type == .queue && observed.queues[problem.subject.id] == nil
-        if isQueueDeleted { return true }
+        // Its backlog may have been lost with it, which is no good end.
+        if isQueueDeleted { return !facts.backlogWatch.isJudging(problem.subject.id) }
         // A mere note needs no clearing time, because it raises no alarm if it returns.
         if problem.severity == .info { return true }
         // States and a node's figures are reported rather than inferred, so their problems need no clearing time.
@@ -211,7 +215,8 @@ package struct ProblemLog: Sendable, Codable {
             let candidates = causesOnSameObjects + earlierClusterCauses
             let causeIndex = candidates.filter { open[$0].kind.rule.explains.contains(problem.kind) }.min()
             open[index].parent = causeIndex.map { open[$0].parent ?? open[$0].key }
-            let canExplainOthers = problem.severity > .info && !problem.kind.rule.explains.isEmpty
+            let canExplainOthers =
+                problem.severity > .info && problem.stoppedAt == nil && !problem.kind.rule.explains.isEmpty
             guard canExplainOthers else { continue }
             if problem.kind.isOfCluster { clusterCauses.append(index) }
             for object in problem.objects { causesByObject[object, default: []].append(index) }
@@ -260,6 +265,8 @@ extension Problem {
             isBeginKnown: old?.isBeginKnown ?? detection.isBeginKnown ?? hasEarlierEvidence,
             foundAt: old?.foundAt ?? facts.now, seenAt: facts.now,
             chart: detection.severity > .info ? detection.chart.flatMap(Chart.init) : nil)
+        stoppedAt = detection.stoppedFor.map { facts.now - $0 }
+        formerKey = old?.identity == key ? nil : old?.identity
         precedingChanges = old?.precedingChanges ?? []
         if severity > .info, cause.clients.isEmpty { consumers = Self.consumers(of: objects, facts) }
         if kind.isAboutWaiting, subject.type == .queue {
@@ -268,6 +275,13 @@ extension Problem {
         }
         guard subject.type == .queue, let backlog = facts.observed.backlogs[subject.id] else { return }
         chart?.end(with: backlog)
+    }
+}
+
+extension Problem.Key {
+    /// The key that the same problem has until the exchange at fault is found.
+    fileprivate var vaguer: Self? {
+        subject.type == .exchange ? Self(kind: kind, subject: BrokerObject(.vhost, subject.vhost)) : nil
     }
 }
 

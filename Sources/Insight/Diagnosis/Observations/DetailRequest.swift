@@ -231,7 +231,11 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         // console's history of it has been reset since.
         let existedAtStartup = record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
         let hasLostHistory = record.history.start > record.firstSeen + facts.patience
-        guard existedAtStartup || hasLostHistory else { return nil }
+        guard existedAtStartup || hasLostHistory else {
+            // Its first messages may have come and gone before it was listed. No verdict needs to wait for them.
+            let beganWithTraffic = (record.history.rows.first?.value.published ?? 0) > Balance.tolerance
+            return beganWithTraffic && !record.isExclusive && !record.isAutoDelete ? .idle : nil
+        }
         // Here the ranks only express urgency: a `.troubled` queue may be healthy, and a `.changed` one unchanged.
         if latest.stored > 0 { return latest.unacked > 0 ? .holding : .troubled }
         let hasSuspiciousCounters = latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0

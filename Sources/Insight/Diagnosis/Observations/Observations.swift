@@ -74,6 +74,19 @@ struct Observations: Sendable {
         if let source = reading.source { freshAsOf[source] = min(now, (previousReadAt ?? now) + lag) }
     }
 
+    mutating func takeEndedLives() -> [QueueTable.EndedLife] { exchange(&queues.endedLives, with: []) }
+
+    /// Marks the queues that Warren is converting, or whose messages its browser holds.
+    private mutating func noteOwnUse(at now: Seconds) {
+        let holds = clients.ownHolds
+        let isConverting = queues.records.keys.contains(where: ConversionNames.isTemporary)
+        guard isConverting || !holds.isEmpty else { return }
+        let table = queues
+        queues.noteOwnUse(at: now) { id, record in
+            record.isHeld(byOwn: holds[id.vhost.exact]) || table.records[ConversionNames(id).lock] != nil
+        }
+    }
+
     /// Takes the cluster that an earlier run has seen, to find out whether the same one answers now.
     mutating func restore(_ cluster: BrokerIdentity.Contents) { identity.restore(cluster) }
 
@@ -130,7 +143,9 @@ struct Observations: Sendable {
         case .health(let checks): health = checks
         case .overview(let overview): record(overview, at: now)
         case .vhosts(let list): record(list, at: now)
-        case .queues(let list): queues.record(list, at: now)
+        case .queues(let list):
+            queues.record(list, at: now)
+            noteOwnUse(at: now)
         case .counts(let entries): queues.record(entries, at: now)
         case .settings(let list): queues.record(list, policies: PolicyIndex(policies, on: capabilities), at: now)
         case .backlogs(let list): backlogs = Dictionary(list.map { ($0.id, $0) }) { first, _ in first }
@@ -147,12 +162,13 @@ struct Observations: Sendable {
         case .channels(let list):
             if !traits.has(.vhostCounters) { addToVhostTotals(list, at: now) }
             clients.record(list, at: now)
+            noteOwnUse(at: now)
         case .connections(let list):
             clients.record(list, on: traits, at: now)
             noteConsumersConnections()
         case .limits(let vhosts, let users): limits = (vhosts, users)
         case .shovels(let list): forwarding.record(shovels: list, at: now)
-        case .federationLinks(let list): forwarding.record(federationLinks: list, at: now)
+        case .federationLinks(let list): forwarding.record(federationLinks: list + missingLinks(beside: list), at: now)
         case .streamReaders(let list): streams.record(readers: list, at: now)
         case .streamPublishers(let list): streams.record(publishers: list, at: now)
         case .queue(let queue, let past):

@@ -59,6 +59,8 @@ struct QueueRecord: Sendable {
     private(set) var unconsumedAt: Seconds?
     /// Whether it has had a consumer other than Warren's own.
     private(set) var hadApplication = false
+    /// From when to when Warren itself was seen to read it, as in a move or in the browser.
+    private(set) var ownUse: ClosedRange<Seconds>?
     /// A running count of the consumers that were new compared with the previous reading.
     private(set) var newConsumerCounts = Timeline<Int>()
 
@@ -99,6 +101,8 @@ struct QueueRecord: Sendable {
         else { return false }
         return !isListedAsDown && type != .stream && uncountedAt == nil && rules?.deadLetterExchange == nil
     }
+
+    mutating func noteOwnUse(at now: Seconds) { ownUse = min(ownUse?.lowerBound ?? now, now)...now }
 
     mutating func forgetHistory() {
         history = Timeline()
@@ -161,7 +165,10 @@ struct QueueRecord: Sendable {
         // Take the consumers only from this response, because Warren's broker omits their channels in the list of
         // queues.
         if let listed = queue?.consumerDetails { record(listed, at: now) }
-        if let past {
+        // Zeros that lead up to messages which were never published are those of a node that has just started.
+        let hasOnlyZeros = past?.figures.values.allSatisfy { $0.allSatisfy { $0 == 0 } } == true
+        let hasOlderMessages = history.last.map { $0.stored > $0.published } == true
+        if let past, !(hasOnlyZeros && hasOlderMessages) {
             history.prepend(past, at: now) { [self] in separateScheduled(in: &$0) }
             occupancy = history.map { $0.total > 0 }
         }
@@ -212,8 +219,8 @@ struct QueueRecord: Sendable {
         }
         newConsumerCounts.append(newcomerTotal, at: now)
         consumers = listed
-        let ownTagPrefix = "warren."
-        hadApplication = hadApplication || listed.contains { !$0.consumerTag.hasPrefix(ownTagPrefix) }
+        hadApplication = hadApplication || listed.contains { !$0.isWarrensOwn }
+        if listed.contains(where: \.isWarrensOwn) { noteOwnUse(at: now) }
         let areAllDeliveriesCounted = listed.allSatisfy(\.isCounted)
         if !areAllDeliveriesCounted { uncountedAt = now }
     }

@@ -10,6 +10,14 @@ struct QueueTable: Sendable {
         var sizes = Timeline<Int>()
     }
 
+    /// A queue that is gone, or whose counters have begun anew.
+    struct EndedLife: Sendable {
+        let id: QueueID
+        let record: QueueRecord
+        /// The messages that a queue of the same name holds now.
+        let survivors: Int
+    }
+
     /// Where a queue is in the list of counts.
     private struct Place {
         let index: Int
@@ -31,6 +39,9 @@ struct QueueTable: Sendable {
     private(set) var firstListedAt: Seconds?
     /// When the settings of all queues were last stored.
     private(set) var declarationsReadAt: Seconds?
+
+    /// The lives that have ended since the last evaluation.
+    var endedLives: [EndedLife] = []
 
     // The latest lists of the queues' counts, settings (outlines) and consumers. These lists arrive in any order.
     private var counts: [QueueCounts.Entry] = []
@@ -91,10 +102,11 @@ struct QueueTable: Sendable {
         let hasSameQueues = list.count == records.count && list.allSatisfy { records[$0.id] != nil }
         if !hasSameQueues {
             let listedIDs = Set(list.map(\.id))
-            records = records.filter { listedIDs.contains($0.key) }
+            dropRecords { !listedIDs.contains($0) }
         }
         for queue in list {
             if records[queue.id] == nil { records[queue.id] = newRecord(of: queue.id, firstSeen: now) }
+            noteNewLife(of: queue)
             records[queue.id]?.record(listed: queue, on: broker, at: now)
         }
         finishList(hasSameQueues: hasSameQueues, at: now)
@@ -141,7 +153,27 @@ struct QueueTable: Sendable {
             (entry.id, Place(index: index, firstSeen: places[entry.id]?.firstSeen ?? now))
         }
         places = Dictionary(newPlaces) { first, _ in first }
-        records = records.filter { places[$0.key] != nil }
+        dropRecords { [places] in places[$0] == nil }
+    }
+
+    private mutating func dropRecords(where isGone: (QueueID) -> Bool) {
+        for id in records.keys.filter(isGone) {
+            if let record = records.removeValue(forKey: id) {
+                endedLives.append(EndedLife(id: id, record: record, survivors: 0))
+            }
+        }
+    }
+
+    private mutating func noteNewLife(of queue: QueueInfo) {
+        guard let sample = StatsSample(queue), records[queue.id]?.history.startsOver(with: sample) == true,
+            let record = records[queue.id]
+        else { return }
+        endedLives.append(EndedLife(id: queue.id, record: record, survivors: sample.stored))
+    }
+
+    /// Marks the queues that Warren itself is working on.
+    mutating func noteOwnUse(at now: Seconds, where isInUse: (QueueID, QueueRecord) -> Bool) {
+        for id in records.filter(isInUse).keys { records[id]?.noteOwnUse(at: now) }
     }
 
     /// Records the settings of all queues.

@@ -111,17 +111,16 @@ extension Timeline<StatsSample> {
     /// Adds a sample. If the counters have been reset, as after a restart, the timeline starts over.
     mutating func record(_ sample: StatsSample, at now: Seconds) {
         var sample = sample
-        if let last, sample.hasFallen(from: last) {
-            // A small fall may only mean that the response came from the broker's cache. But no cached response has
-            // counters below those of `cacheAge` ago.
-            let wereCountersReset = sample.hasFallen(from: value(ago: Self.cacheAge) ?? last)
-            if wereCountersReset {
-                self = Timeline()
-            } else {
-                sample.raiseCounters(to: last)
-            }
-        }
+        if startsOver(with: sample) { self = Timeline() }
+        if let last, sample.hasFallen(from: last) { sample.raiseCounters(to: last) }
         append(sample, at: now)
+    }
+
+    /// Whether a sample shows that the counters were reset. A small fall may only mean that the response came from the
+    /// broker's cache. But no cached response has counters below those of ``cacheAge`` ago.
+    func startsOver(with sample: StatsSample) -> Bool {
+        guard let last, sample.hasFallen(from: last) else { return false }
+        return sample.hasFallen(from: value(ago: Self.cacheAge) ?? last)
     }
 
     /// Inserts the broker's stored samples before the locally observed ones. `adjust` can correct each stored sample

@@ -100,6 +100,7 @@ struct ChangeLog: Sendable {
         comparePolicies(facts)
         compareLevels(facts)
         compareConsumers(facts)
+        noteIntendedLosses(facts)
         confirmCandidates(facts)
         if candidates.allSatisfy({ $0.change.kind == .consumers }) { settledDefinitions = definitions }
     }
@@ -330,13 +331,36 @@ struct ChangeLog: Sendable {
                 : "about \(count.counting("message")) vanished without a delivery, as in a purge"
             add(.backlog, id, text, difference, affecting: [.queue(id)]) { facts in
                 guard let queue = facts.queue(id), queue.isServing, facts.hasLasting(queue.object),
+                    !queue.hasRestarted(since: difference.time.lowerBound),
                     queue.countedFor > facts.patience
                 else { return false }
+                // The user knows of Warren's own purge, and an expiry is a problem.
+                let hasExpired = queue.isWitnessedByNodes(.expired, count: count, during: difference.time)
+                if hasExpired || facts.backlogWatch.hasWarrenEmptied(id, during: difference.time, facts) {
+                    return false
+                }
                 guard let before = old.delivered, let after = queue.record.deliveries(ago: 0) else {
                     return queue.record.consumedAt == nil && queue.role == .deadLetters
                 }
                 return after >= before && after - max(0, before) < (count + 1) / 2
             }
+        }
+    }
+
+    /// Subscribers leave all the time, so their losses are one change for each exchange within ``routineTime``.
+    private mutating func noteIntendedLosses(_ facts: Facts) {
+        for loss in facts.backlogWatch.vanished where loss.isLoss && loss.at >= 0 {
+            guard let exchange = loss.intendedAt else { continue }
+            let key = [loss.queue.vhost, exchange, "left"]
+            guard routines[key] == nil else { continue }
+            routines[key] = (loss.at, true)
+            let text =
+                "a temporary queue ended with about \(loss.count.counting("message")); such losses are taken as intended"
+            let name = BrokerObject(.exchange, exchange).title
+            confirm(
+                ObservedChange(
+                    kind: .backlog, name: name, vhost: loss.queue.vhost, text: text, isRemoval: false, seenAt: loss.at,
+                    notBefore: loss.at))
         }
     }
 
@@ -384,11 +408,11 @@ extension ExchangeInfo {
 
 extension String {
     /// False for a name that the broker, Warren or a library has generated.
-    fileprivate var isChosenName: Bool {
+    var isChosenName: Bool {
         !isEmpty && !Self.generatedPrefixes.contains(where: hasPrefix) && !hasRandomPart
     }
 
-    private static let generatedPrefixes = ["amq.", "warren.", "mqtt-subscription-"]
+    private static let generatedPrefixes = ["amq.", OwnObjects.prefix, "mqtt-subscription-"]
     private static let minRandomLength = 8
 
     /// Whether it contains a long hexadecimal number with both letters and digits, such as part of a UUID.
@@ -417,6 +441,9 @@ extension Facts {
 extension QueueFacts {
     /// A TTL below this many milliseconds empties a queue as a matter of routine.
     private static let routineTTL = 3_600_000
+
+    /// What goes in a restart is a loss, and no purge.
+    fileprivate func hasRestarted(since time: Seconds) -> Bool { nodeUptime.map { facts.now - $0 > time } == true }
 
     fileprivate var keepsUndeliveredMessages: Bool {
         record.type != .stream && [.work, .deadLetters].contains(role) && rules.messageTTL ?? .max > Self.routineTTL

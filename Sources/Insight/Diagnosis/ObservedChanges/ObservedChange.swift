@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenManagementModel
 
 /// A difference between two complete readings of a broker, such as a deleted queue. The broker does not say who made it.
@@ -21,8 +22,19 @@ package struct ObservedChange: Hashable, Sendable, Codable {
     /// The objects that it may affect. Files do not have them.
     var objects: Set<BrokerObject> = []
 
-    /// The vhost that a line about this change must name; nil for the default vhost, and for a change of a vhost itself.
-    package var vhostToName: String? { [.broker, .vhost].contains(kind) || vhost == "/" ? nil : vhost }
+    /// The vhost that it happened in; nil for a change of the broker, or of a vhost itself.
+    package var enclosingVhost: String? { [.broker, .vhost].contains(kind) ? nil : vhost }
+
+    /// What it has in common with changes of its kind, such as "Queue deleted"; nil if it is too ordinary for a summary.
+    package var headline: String? {
+        switch kind {
+        case .broker: "Another cluster answers"
+        case .policy: isRemoval ? "Policy deleted" : "Policy set"
+        case .vhost, .queue, .exchange, .binding: isRemoval ? "\(kind.rawValue.capitalizedFirst) deleted" : nil
+        case .backlog: isRemoval ? "Backlog vanished" : nil
+        case .consumers: nil
+        }
+    }
 
     /// Whether something that was declared has changed, and not only what clients do with it.
     package var isOfDefinition: Bool { kind != .consumers && kind != .backlog }

@@ -72,7 +72,7 @@ extension Activity {
 
 extension QueueFacts {
     /// Whether it has a consumer of any protocol, which may be Warren's own.
-    var hasReaders: Bool { hasConsumers || !readerConnections.isEmpty }
+    var hasReaders: Bool { (record.consumerCount ?? 0) > 0 || !readerConnections.isEmpty }
 
     /// False if its consumers are Warren's own, or have not been listed yet.
     fileprivate var hasApplicationConsumers: Bool {

@@ -52,6 +52,7 @@ struct Disruption: Equatable, Sendable, Codable {
 /// a closed connection looks like one that has left.
 package enum Intervention: Hashable, Sendable, Codable {
     case deletedQueue(QueueID)
+    case purgedQueue(QueueID)
     /// The value is the broker's name of the connection.
     case closedConnection(String)
 }

@@ -155,7 +155,9 @@ struct RecoveryWatch: Sendable {
         // Counters also fall when a node leaves, because each node counts its own clients.
         let sincePreviousReading = facts.now - previousReading(of: .queues, facts)
         let areNodesStable = facts.has(.nodes) && memory.failedNodes.isEmpty && facts.stableFor >= sincePreviousReading
-        guard areNodesStable, let count = queue.counterSum else { return nil }
+        // The first answers about a queue may come from the broker's cache, and so be older than the one before.
+        let mayBeCached = readAt[.queues] != nil && facts.now - queue.record.firstSeen < Timeline<StatsSample>.cacheAge
+        guard areNodesStable, !mayBeCached, let count = queue.counterSum else { return nil }
         let haveCountersRestarted = count < known.counterSum / 2
         return haveCountersRestarted ? .deletion : nil
     }
@@ -234,6 +236,7 @@ struct RecoveryWatch: Sendable {
     mutating func record(_ intervention: Intervention, _ observed: Observations, at now: Seconds) {
         let began = readAt[.queues] ?? now
         switch intervention {
+        case .purgedQueue: break
         case .deletedQueue(let id):
             memory.queues[id]?.disrupt(by: Disruption(event: .deletion, began: began, ended: now))
         case .closedConnection(let name):

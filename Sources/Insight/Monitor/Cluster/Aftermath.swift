@@ -197,13 +197,7 @@ struct AftermathWatch: Sendable {
     /// The number of connections of each client. A client without a name is identified by its user and host. Warren's
     /// own probe and tail connections are left out, because they open and close regardless of any incident.
     private static func clients(of connections: [ConnectionInfo]) -> [String: Int] {
-        let applicationConnections = connections.filter { connection in
-            guard connection.client.product == "Warren" else { return true }
-            // The demo's services use Warren's client library too, but give their connections names of their own.
-            guard let name = connection.client.given else { return false }
-            return !name.hasPrefix("warren")
-        }
-        let names = applicationConnections.map {
+        let names = connections.filter { !$0.isWarrensOwn }.map {
             $0.client.given ?? "\($0.user ?? "a client") at \($0.peerHost ?? "an unknown host")"
         }
         return Dictionary(names.map { ($0, 1) }, uniquingKeysWith: +)

@@ -74,6 +74,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
                 switch line.flow?.delivery {
                 case .paused: "paused"
                 case .moving: "moving"
+                case .silent: "no_traffic"
                 case .waiting: "waiting"
                 case .idle: "idle"
                 case .notMeasured: "not_measured"

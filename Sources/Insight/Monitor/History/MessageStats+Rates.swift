@@ -26,3 +26,18 @@ extension MessageStats {
         }
     }
 }
+
+extension MessageStats {
+    /// Takes the traffic of some queues out of a broker's rates. Each of their publishes must have been confirmed.
+    mutating func removeRates(of queues: [QueueInfo]) {
+        guard !queues.isEmpty else { return }
+        typealias Counter = WritableKeyPath<MessageStats, Measured?>
+        let counters: [Counter] = [\.publish, \.confirm, \.deliver, \.deliverGet, \.ack]
+        for counter in counters {
+            guard let rate = self[keyPath: counter]?.rate else { continue }
+            let queueCounter = counter == \.confirm ? \.publish : counter
+            let ofQueues = queues.reduce(0) { $0 + ($1.messageStats?[keyPath: queueCounter]?.rate ?? 0) }
+            self[keyPath: counter]?.rate = max(0, rate - ofQueues)
+        }
+    }
+}

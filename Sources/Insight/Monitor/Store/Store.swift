@@ -119,7 +119,9 @@ struct Store: Sendable {
     /// has requested, it is shown, unless the panel already gets its items from `whole`.
     mutating func receive(_ answer: Answer, to query: Query, _ demand: Demand, at now: Duration) {
         switch answer {
-        case .overview(let overview): state.overview.store(state.history.record(overview, at: now), at: now)
+        case .overview(var overview):
+            overview.messageStats.removeRates(of: state.queues.value?.items.filter(\.id.isOfProbe) ?? [])
+            state.overview.store(state.history.record(overview, at: now), at: now)
         case .vhosts(let vhosts): state.vhosts.store(vhosts, at: now)
         case .queues(let page):
             if query == .allQueues { lengths[.queues] = page.filteredCount }

@@ -10,29 +10,39 @@ extension BrokerHistory {
     /// Two runs that watch at the same time report the same event at most this far apart.
     private static let maxEventDelay: Seconds = 120
 
+    /// The events of this time before a period are read too, because its problems may have begun then.
+    private static let leadTime: Seconds = 86_400
+
     /// The newest events of the other runs, the oldest first, with an event for each time that no run has watched.
     ///
     /// - Parameters:
     ///   - earliest: A gap that began before this time is dated from it.
     ///   - now: When this run began to watch, in seconds since 1970.
-    ///   - limit: The most events that are read.
+    ///   - limit: The most events that are kept. An event says what was left out.
     package func events(from earliest: Double = -.infinity, until now: Double, limit: Int, on clock: LocalClock)
         -> [LoggedEvent]
     {
+        let oldest = (earliest.isFinite ? earliest : now) - Self.leadTime
         var lines: [EventFile.Line] = []
-        for file in eventFiles where lines.count < limit { lines = file.lines.filter { $0.run != run } + lines }
-        for path in formerEventFiles where lines.count < limit {
-            lines = EventFile(path: path).lines.filter { $0.broker == broker } + lines
+        var unreadUntil: Double?
+        for file in eventFiles + formerEventFiles.map(EventFile.init) {
+            // The recent past is read whole, so that a flood of changes cannot hide a problem in it.
+            if lines.count >= limit, let time = lines.first?.event.time, time < oldest {
+                unreadUntil = time
+                break
+            }
+            let isShared = formerEventFiles.contains(file.path)
+            lines = file.lines.filter { isShared ? $0.broker == broker : $0.run != run } + lines
         }
         let segments = segments
-        let newestLines = lines.suffix(limit).sorted { $0.event.time < $1.event.time }
-        let events = Self.withoutRepeats(newestLines, segments)
-        let start = lines.count < limit ? -.infinity : events.first?.time ?? now
+        let omission = lines.trim(to: limit, event: \.event)
+        let events = Self.withoutRepeats(lines.sorted { $0.event.time < $1.event.time }, segments)
+        let start = unreadUntil ?? -.infinity
         let watched = segments.map(\.times).filter { $0.upperBound >= start && $0.lowerBound < now } + [now...now]
         let gaps = Self.gaps(between: watched, events: events).filter { $0.end > earliest }.map {
             UnwatchedTime(start: max($0.start, earliest), end: $0.end, looks: $0.looks).event(on: clock)
         }
-        return (gaps + events).sorted { $0.time < $1.time }
+        return (gaps + events + [omission].compactMap { $0 }).sorted { $0.time < $1.time }
     }
 
     /// Leaves out each event that another run has reported just before, while both were watching.
@@ -55,7 +65,8 @@ extension BrokerHistory {
             let original = recent.first { index in
                 let (earlier, runs) = kept[index]
                 let isOfConcurrentRun = !runs.contains(run) && timesByRun[runs[0]]?.overlaps(times) == true
-                return isOfConcurrentRun && earlier.kind == event.kind && earlier.level == event.level
+                let isAlike = earlier.kind == event.kind && earlier.level == event.level && earlier.vhost == event.vhost
+                return isOfConcurrentRun && isAlike && earlier.topic?.key == event.topic?.key
             }
             if let original {
                 kept[original].runs.append(run)
@@ -106,6 +117,8 @@ extension LoggedEvent {
     /// The event for a gap between two times, in seconds since 1970.
     package init(unwatchedFrom start: Double, until end: Double) {
         let text = "not watched for \(Figures.wholeAge(.seconds(end - start)))"
-        self.init(time: start, kind: .console, level: .warning, subject: "broker", text: text)
+        self.init(
+            time: start, kind: .console, level: .warning, subject: "broker", text: text,
+            topic: Topic(.gap, key: "gap", since: start, until: end))
     }
 }

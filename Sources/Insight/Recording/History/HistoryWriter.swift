@@ -63,7 +63,7 @@ struct HistoryFiles {
     private static let touchInterval: Seconds = 5
     /// The history leaves this much of a disk free. RabbitMQ blocks publishers below 50 MB by default.
     private static let minFreeBytes = 200 << 20
-    /// While the history cannot be written, the newest events wait.
+    /// While the history cannot be written, this many events wait.
     private static let maxWaitingEvents = 1_000
 
     private struct OpenSegment {
@@ -95,7 +95,10 @@ struct HistoryFiles {
     }
 
     mutating func add(_ state: MonitorState, _ events: [LoggedEvent]) {
-        waitingEvents = (waitingEvents + events).suffix(Self.maxWaitingEvents)
+        waitingEvents += events
+        if let omission = waitingEvents.trim(to: Self.maxWaitingEvents, event: \.self) {
+            waitingEvents.append(omission)
+        }
         let now = state.wallTime
         guard state.hasData else { return attempt(at: now) { try $0.writeEvents(at: now) } }
         let previous = newestState
@@ -103,8 +106,8 @@ struct HistoryFiles {
         if pause > HistoryWriter.maxPause || state.isPaused { attempt(at: now) { try $0.endSegment() } }
         newestState = state
         waitingKnowledge = state.knowledge ?? waitingKnowledge
-        // A run that starts now must not report the same change again.
-        if events.contains(where: { $0.kind == .change }) { knowledgeDueAt = now }
+        // A run that starts now must not report the same change again, and cannot find a loss that is over.
+        if events.contains(where: { $0.kind == .change || $0.topic?.lost != nil }) { knowledgeDueAt = now }
         credit = min(credit + pause * Self.bytesPerSecond, 2 * Self.reserve)
         hasEvent = hasEvent || !events.isEmpty || previous.map(state.hasOtherCluster) == true
         attempt(at: now) { files in

@@ -52,3 +52,14 @@ package struct FederationLink: Hashable, Sendable, Codable {
         channel = container.lenient(.channel)
     }
 }
+
+extension FederationLink {
+    /// A link that a policy calls for, and that the broker does not list. `type` is "exchange" or "queue".
+    package init(missingFrom upstream: String, type: String, resource: ObjectID) {
+        vhost = resource.vhost
+        self.upstream = upstream
+        self.type = type
+        self.resource = resource.name
+        error = "a policy calls for it, but the broker has not started it"
+    }
+}

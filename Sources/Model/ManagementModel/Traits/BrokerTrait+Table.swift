@@ -56,6 +56,10 @@ extension BrokerTrait {
     /// - Source: RabbitMQ, "Quorum Queues"
     package static let negativeLimitIsUnlimited = BrokerTrait(rabbitMQ: .since(4, 0), warren: .all)
 
+    /// It sometimes does not count the last deliveries and acks of a channel that closes.
+    /// - Source: docs/console/broker-differences.md
+    package static let missesAcksOfClosedChannels = BrokerTrait(rabbitMQ: .all)
+
     /// A `basic.nack` does not count towards the delivery limit.
     /// - Source: docs/console/broker-differences.md
     package static let uncountedRequeues = BrokerTrait(rabbitMQ: .since(4, 3))

@@ -2,15 +2,23 @@ package import WarrenManagementModel
 
 /// The sum of the last ten minutes for one queue or several: what has entered has left, is still held, or is missing.
 ///
-/// ```swift
-/// let balance = Balance([orders, deadLetters], timing: .sampled(lag: 10))
-/// if let loss = balance?.loss { print(loss.count, "of", balance?.entered ?? 0, "are missing") }
-/// ```
+/// RabbitMQ samples a queue's counters and its depth at different moments, so one reading proves nothing. Take a queue
+/// that gets 10 messages a second, drops one of them, and has a burst of 50 more before the third reading:
 ///
-/// RabbitMQ samples a queue's counters and its depth at different moments, so one reading proves nothing. The balance
-/// compares the lowest values of several readings instead, and counts only what their timing cannot explain. Arrivals
-/// that no counter shows can hide a loss, but never invent one. Departures that no counter shows do look like a loss,
-/// so leave out a queue whose consumers are not counted.
+///     seconds               0    10    20    30    40    50    60    70
+///     entered − left       20    30    90    50    60    70    80    90     what the queue owes
+///     held                 20    20    20    70    20    20    20    20     the burst shows one reading later
+///     their difference      0    10    70   −20    40    50    60    70     useless around the burst
+///     lowest owed of five                           20    30    50    50
+///     lowest held of five                           20    20    20    20
+///     their difference                               0    10    30    30     30 are ``missing``
+///
+/// The lowest values of a window do not depend on when a burst was seen. They date from the window's start, so the sum is
+/// 40 seconds behind. The missing messages become a ``loss`` once timing cannot explain them: here, when they have kept
+/// rising for 50 seconds, and exceed the queue's largest backlog.
+///
+/// Arrivals that no counter shows can hide a loss, but never invent one. Departures that no counter shows do look like a
+/// loss, so leave out a queue whose consumers are not counted, and see ``Timing/openSince(_:byOpenChannels:asOf:)``.
 package struct Balance: Sendable {
     /// The figures of one queue, for as long as they were seen unchanged. Times are seconds on any one clock.
     package struct Sample: Sendable {
@@ -28,26 +36,28 @@ package struct Balance: Sendable {
         }
     }
 
-    /// How far apart in time a broker takes the figures of one reading.
-    package struct Timing: Sendable {
-        /// In seconds.
-        let lag: Double
-        /// How many readings in a row must show a difference.
-        let readings: Int
+    /// Messages that went from a backlog all at once, without a delivery.
+    package struct Fall: Sendable {
+        package let time: ClosedRange<Double>
+        package let count: Int
 
-        /// For a broker that computes its figures for each request.
-        package static let live = Timing(lag: 1, readings: 2)
-
-        /// For a broker that collects statistics now and then, so that its figures are up to `lag` seconds apart.
-        package static func sampled(lag: Double) -> Timing { Timing(lag: max(lag, live.lag), readings: 5) }
+        package init(time: ClosedRange<Double>, count: Int) {
+            self.time = time
+            self.count = count
+        }
     }
 
-    /// The most seconds that a balance covers.
+    /// The most seconds that a balance covers: as many as RabbitMQ keeps a sample of every ten seconds for.
     package static let span = Double(KeptCounters.span)
-    /// A difference of this many messages is never a loss.
+    /// A difference of this many messages is never a loss. Each of a reading's figures (published, delivered, acknowledged
+    /// and held) can be one message ahead of the others.
     package static let tolerance = 4
-    /// The most readings that a balance is made from.
-    private static let maxReadings = 60.0
+    /// The most readings that a balance is made from: one for each sample that RabbitMQ keeps.
+    private static let maxReadings = Double(KeptCounters.span / KeptCounters.step)
+
+    // The next four are margins, not properties of a broker. `BalanceTests` simulates whole queues whose figures are
+    // sampled at different moments, and `situations/lossy.py` runs real ones. Neither may show a loss.
+
     /// Figures that are one lag apart differ by up to this many times the usual traffic of that time.
     private static let lagMargin = 1.25
     /// The share of one lag's traffic by which a difference can drift.
@@ -61,8 +71,10 @@ package struct Balance: Sendable {
     /// The seconds that the figures cover.
     package let period: Double
     package let entered, left: Int
-    /// The messages that vanished all at once from a backlog, as in a purge. They are not among the ``missing`` ones.
-    package let purged: Int
+    /// By how many messages the backlog has grown.
+    package let growth: Int
+    /// What vanished from a backlog all at once, as in a purge. These messages are not among the ``missing`` ones.
+    package let falls: [Fall]
     /// The lowest estimate of the missing messages, however small.
     package let missing: Int
     /// The course of the missing messages; nil if timing can explain them.
@@ -83,7 +95,7 @@ package struct Balance: Sendable {
         guard var readings = Readings(histories, since: since, timing: timing, maxCount: Self.maxReadings),
             readings.count > timing.readings
         else { return nil }
-        purged = readings.removePurges(ttl: ttl)
+        falls = readings.removeFalls(ttl: ttl)
 
         let level = Self.differences(in: readings, window: timing.readings)
         // The lowest values of a window date from its start, so the totals end there too.
@@ -91,36 +103,42 @@ package struct Balance: Sendable {
         period = readings.times[last] - readings.times[0]
         entered = readings.entered[last] - readings.entered[0]
         left = readings.left[last] - readings.left[0]
+        growth = readings.held[last] - readings.held[0]
 
         let times = Array(readings.times.suffix(level.count))
         let course = Loss(times: times, differences: level, delay: times[0] - readings.times[0])
         missing = course?.count ?? 0
-        loss = course.flatMap { Self.exceedsTiming($0, level, readings, timing, weight: wasLosing ? 2 : 1) ? $0 : nil }
+        let isProven = course.map { course in
+            let lastingCount = course.count(lastingFor: Self.lastingLags * timing.lag) - Self.tolerance
+            let weightedCount = wasLosing ? 2 * lastingCount : lastingCount
+            return Double(weightedCount) > Self.timingError(of: course, level, readings, timing)
+        }
+        loss = isProven == true ? course : nil
 
         let noise = Self.tolerance + Int(Self.lagMargin * timing.lag * readings.busiestRate(in: 0..<readings.count))
         hasSurplus = Self.smallestFall(in: readings, window: timing.readings) > noise
     }
 
-    /// Whether more messages are missing than the timing of the readings can explain. `level` has the difference for
-    /// each window, and each missing message counts `weight` times.
-    private static func exceedsTiming(
-        _ course: Loss, _ level: [Int], _ readings: Readings, _ timing: Timing, weight: Double
-    ) -> Bool {
-        let lastingCount = course.count(lastingFor: lastingLags * timing.lag)
-        let excess = weight * Double(lastingCount - tolerance)
-        // Timing can shift the difference once or twice, but cannot make it grow again and again.
-        let keepsGrowing = course.isGradual(over: Double(timing.readings) * timing.lag)
-        if keepsGrowing, excess > drift(in: readings, timing) { return true }
+    /// The most messages that can seem to be missing only because of the timing of the readings. `level` has the
+    /// difference for each window.
+    private static func timingError(of course: Loss, _ level: [Int], _ readings: Readings, _ timing: Timing) -> Double {
+        let byJumps = jumps(of: course, level, readings, timing)
+        // Timing can make the difference jump once or twice, but cannot make it grow again and again.
+        let keepsGrowing = course.isGradual(over: timing.delay)
+        return keepsGrowing ? min(byJumps, drift(in: readings, timing)) : byJumps
+    }
 
-        // Otherwise each end of the rise can be wrong by the traffic of one lag, in the quietest window that shows it.
+    /// Each end of a rise can be wrong by the traffic of one lag, in the quietest window that shows this end.
+    private static func jumps(of course: Loss, _ level: [Int], _ readings: Readings, _ timing: Timing) -> Double {
         func quietestRate(where shows: (Int) -> Bool) -> Double {
             let windows = level.indices.filter { shows(level[$0]) }.map { $0..<$0 + timing.readings }
             return windows.map(readings.busiestRate).min() ?? 0
         }
-        let lowest = level.min() ?? 0
-        let risen = lowest + (course.rises.last?.count ?? 0)
-        let rates = quietestRate { $0 == lowest } + quietestRate { $0 >= risen }
-        return excess > lagMargin * timing.lag * rates
+        let levelBefore = level.min() ?? 0
+        let levelAfter = levelBefore + (course.rises.last?.count ?? 0)
+        let rateBefore = quietestRate { $0 == levelBefore }
+        let rateAfter = quietestRate { $0 >= levelAfter }
+        return lagMargin * timing.lag * (rateBefore + rateAfter)
     }
 
     /// The difference at the end of each window of readings. It moves only as far as the readings force it to.
@@ -161,5 +179,16 @@ extension KeptCounters {
                 from: time, until: time, entered: figure("publish"),
                 left: figure("ack") + figure("deliver_no_ack") + figure("get_no_ack"), held: figure("messages"))
         }
+    }
+}
+
+extension [Balance.Sample] {
+    /// When a queue first showed a message, if its samples begin without one. RabbitMQ also reports zeros for the time
+    /// before a queue was declared, when another of the same name may have had the messages.
+    package var firstSignOfLife: Double? {
+        guard let index = firstIndex(where: { $0.entered > 0 || $0.left > 0 || $0.held > 0 }), index > 0 else {
+            return nil
+        }
+        return self[index].from
     }
 }

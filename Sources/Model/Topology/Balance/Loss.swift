@@ -20,14 +20,11 @@ package struct Loss: Sendable {
     ///
     /// - Parameter delay: The seconds that a rise takes to show in the differences.
     package init?(times: [Double], differences: [Int], delay: Double = 0) {
-        guard let first = times.first, let end = times.last, var lowest = differences.last else { return nil }
+        guard let first = times.first, let end = times.last, !differences.isEmpty else { return nil }
         // Lost messages do not come back, so only the part of a rise that has stayed counts. Each fall shows how large
         // the noise is.
-        var lasting = differences
-        for index in lasting.indices.reversed() {
-            lowest = min(lowest, lasting[index])
-            lasting[index] = lowest
-        }
+        let lasting = Self.lastingParts(of: differences)
+        let lowest = lasting[0]
         let lowestIndex = differences.firstIndex(of: lowest) ?? 0
         let noise = zip(differences, lasting).dropFirst(lowestIndex).map { $0 - $1 }.max() ?? 0
         count = (lasting.last ?? lowest) - lowest
@@ -43,6 +40,13 @@ package struct Loss: Sendable {
             if countThen - (rises.last?.count ?? 0) >= Self.minRise + noise { rises.append((time, countThen)) }
         }
         if rises.isEmpty { return nil }
+    }
+
+    /// For each value, the lowest that follows it or is it: 0, 7, 4, 9 becomes 0, 4, 4, 9.
+    private static func lastingParts(of values: [Int]) -> [Int] {
+        var lasting = values
+        for index in lasting.indices.dropLast().reversed() { lasting[index] = min(lasting[index], lasting[index + 1]) }
+        return lasting
     }
 
     /// The seconds since it last grew.

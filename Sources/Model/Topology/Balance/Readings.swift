@@ -92,20 +92,21 @@ struct Readings {
         return Double(count) / (times[index] - times[index - 1])
     }
 
-    /// Takes the purged messages out of what is owed, and returns their number. `ttl` is in seconds.
-    mutating func removePurges(ttl: Double?) -> Int {
+    /// Takes the backlogs that have vanished at once out of what is owed, and returns them. Those that have expired stay
+    /// owed, and so show as a loss. `ttl` is in seconds.
+    mutating func removeFalls(ttl: Double?) -> [Balance.Fall] {
         let candidates = times.indices.dropFirst().filter { hasBacklogVanished(at: $0) }
         let shortStays = candidates.filter { stay(before: $0) < Self.routine.shortStay }
         let isRoutine = shortStays.count >= Self.routine.count
-        var total = 0
+        var falls: [Balance.Fall] = []
         for index in candidates {
             if isRoutine, shortStays.contains(index) { continue }
             if let ttl, ttl <= stay(before: index), ttl < Self.maxRoutineTTL { continue }
             let count = vanished(at: index)
             for later in index..<times.count { owed[later] -= count }
-            total += count
+            falls.append(Balance.Fall(time: times[index - 1]...times[index], count: count))
         }
-        return total
+        return falls
     }
 
     private func vanished(at index: Int) -> Int { vanished(from: index - 1, to: index) }
@@ -115,12 +116,15 @@ struct Readings {
     /// Whether a backlog has gone at once since the previous reading, and consumers have not taken it.
     private func hasBacklogVanished(at index: Int) -> Bool {
         let fall = held[index - 1] - held[index]
-        guard fall > Balance.tolerance, fall > entered[index] - entered[index - 1] else { return false }
+        let arrivals = entered[index] - entered[index - 1]
+        guard fall > Balance.tolerance, fall > arrivals else { return false }
         // The depth may show late what consumers have taken, or early.
         let around = max(index - 2, 0)...min(index + 1, count - 1)
         let mostTaken = around.dropFirst().map { left[$0] - left[$0 - 1] }.max() ?? 0
         let exceedsConsumers = Double(fall) > Self.consumerMargin * Double(mostTaken)
-        let staysMissing = 2 * min(vanished(at: index), vanished(from: around.lowerBound, to: around.upperBound)) > fall
+        // More than half of the fall must be missing at once, and still a reading later.
+        let missing = min(vanished(at: index), vanished(from: around.lowerBound, to: around.upperBound))
+        let staysMissing = 2 * missing > fall
         // Other messages may wait beside the purged ones, so the sum need not fall far if the fall stands out.
         let isAbrupt = held[index] < fall || 2 * fall > vanishedAround(index)
         return exceedsConsumers && staysMissing && isAbrupt

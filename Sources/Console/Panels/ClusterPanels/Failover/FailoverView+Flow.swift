@@ -51,6 +51,7 @@ extension FailoverView {
         case .paused(let pause): (FailoverWords.length(of: pause), pause.isOver ? .warning : .critical)
         case _ where queue.wasDown || queue.isInMinority: (queue.leader == nil ? "down" : "was down", .critical)
         case .moving: ("under \(FailoverWords.shortestPause)", .good)
+        case .silent(let length): ("no traffic \(Figures.wholeAge(.milliseconds(length.count)))", .warning)
         case .waiting: ("waited", .text)
         case .idle: ("idle", .dim)
         case .notMeasured: ("not measured", .dim)

@@ -200,12 +200,9 @@ extension PanelContext {
         return isFixedByClosing ? cause.clients.filter(\.isTraceable).uniqued(on: \.connection) : []
     }
 
-    /// The name of a problem's subject. It is prefixed with the vhost if an object of the same name in another vhost
-    /// also has a problem.
+    /// The name of a problem's subject, after its vhost if the screen shows several.
     package func name(of problem: Problem) -> String {
-        let isAmbiguous = verdict.alarms.contains {
-            $0.problem.subject.name == problem.subject.name && $0.problem.subject.vhost != problem.subject.vhost
-        }
-        return (isAmbiguous ? problem.subject.vhost + " " : "") + problem.title
+        let namesVhost = pageRequest.vhost == nil && monitor.hasSeveralVhosts && !problem.subject.vhost.isEmpty
+        return (namesVhost ? problem.subject.vhost + " " : "") + problem.title
     }
 }

@@ -1,5 +1,5 @@
 import WarrenClusterPanels
-import WarrenConsoleKit
+package import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenMonitor
 package import WarrenPanelKit
@@ -7,103 +7,119 @@ import WarrenRecording
 package import WarrenReports
 import WarrenTerminal
 
-/// Every change with its clock time: nodes, leaders, alarms, problems, queues, policies and the user's own actions.
+/// What has happened, with one row for each problem, incident and notable change. It also keeps the events that the
+/// ``TimelinePanel`` lists.
 package struct EventsPanel: ListPanel, BackgroundPanel {
-    package static let title = PanelTitle(tab: "Events", summary: "every change with its time")
+    package static let title = PanelTitle(tab: "Events", summary: "what has happened: one row for each problem")
+    package static let actions = PanelActions(list: [.switchEvents])
     package static let isPerVhost = false
+    private static let maxSentenceRows = 2
 
     package static let listing = Listing(
-        eventColumns, firstOrder: ListOrder(key: 0, isDescending: true),
-        items: { Sample(value: $0[Self.self].numbered).page() }, ref: \.ref,
-        objects: { _ in [] },
-        unlisted: { _ in nil },
-        rows: { entries, state in
-            let clock = state.clock
-            let nodes = state.nodeNames
-            return entries.map { entry in
-                Row(
-                    entry.ref, ListedEvent(event: entry.event, clock: clock, nodes: nodes),
-                    words: "\(entry.event.subject): \(entry.event.text)", role: entry.event.level.role)
+        digestColumns, emptyHint: "The timeline has the ordinary events.",
+        items: { Sample(value: digest($0).rows).page() }, ref: \.ref, objects: { _ in [] }, unlisted: { _ in nil },
+        rows: { rows, state in
+            rows.enumerated().map { position, row in
+                let listed = ListedRow(
+                    row: row, position: position, times: row.times(on: state.clock, now: state.liveMonitor.wallTime),
+                    nodes: state.nodeNames)
+                return Row(row.ref, listed, words: row.words, role: listed.role)
             }
         })
 
-    /// An event with a number that does not change when other events are added or dropped.
-    fileprivate struct Entry: Sendable, Encodable {
-        let number: Int
-        let event: LoggedEvent
-
-        var ref: ObjectRef { ObjectRef(.events, ObjectID(vhost: "", name: "\(number)")) }
-    }
-
     package var history = EventHistory()
-
-    /// The events, newest first.
-    private var numbered: [Entry] {
-        zip(history.firstNumber..., history.events).map(Entry.init).sorted {
-            ($0.event.time, $0.number) > ($1.event.time, $1.number)
-        }
-    }
 
     package init() {}
 
-    /// Reports the list as always up to date, because the events are recorded by the console and not polled.
-    package static func freshness(_ state: any PanelContext) -> Freshness {
-        Freshness(Sample(value: 0, sampledAt: state.viewedAt))
+    /// A replay's state is not its last, so it does not say what is still going on.
+    private static func digest(_ state: any PanelContext) -> Digest {
+        state[Self.self].history.digest(endingWith: state.isReplay ? nil : state.liveMonitor)
     }
 
-    /// The event whose number is the name of `ref`; nil if it has been dropped from the history.
-    private static func event(_ ref: ObjectRef?, _ state: any PanelContext) -> LoggedEvent? {
-        guard let ref, let number = Int(ref.id.name) else { return nil }
-        let history = state[Self.self].history
-        let index = number - history.firstNumber
-        return history.events.indices.contains(index) ? history.events[index] : nil
+    private static func sentence(_ state: any PanelContext) -> [String] {
+        let text = digest(state).sentence(on: state.clock, now: state.liveMonitor.wallTime)
+        return TextWidth.wrap(text, max(1, state.panelSize.columns - 2), limit: maxSentenceRows)
+    }
+
+    package static func headerRows(_ state: any PanelContext) -> Int { sentence(state).count }
+
+    package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        if state.list.opened == nil {
+            for (row, line) in sentence(state).enumerated() { canvas.put(line, .text, column: 1, row: row) }
+        }
+        ObjectListView.draw(state, &canvas)
+    }
+
+    /// A program gets every event, and can sum them up itself.
+    package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
+        TimelinePanel.write(state, to: &document)
+    }
+
+    package static func freshness(_ state: any PanelContext) -> Freshness { TimelinePanel.freshness(state) }
+
+    private static func row(_ ref: ObjectRef?, _ state: any PanelContext) -> Digest.Row? {
+        digest(state).rows.first { $0.ref == ref }
     }
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
-        guard let event = event(ref, state) else { return nil }
+        guard let row = row(ref, state) else { return nil }
         var detail = ObjectDetail()
-        detail.title = event.subject
+        detail.title = row.place
         detail.needsWholeWidth = true
-        detail.add(paragraph: event.text, event.level.role)
-        detail.add("when", state.clock.dayAndTime(event.time, decimals: 1))
-        detail.add("kind", event.kind.rawValue)
+        detail.add(paragraph: row.words, row.level.role)
+        detail.add("began", state.clock.dayAndTime(row.start))
         detail.add(state.keyName(of: .open), "shows the console at that moment")
         return detail
     }
 
-    /// Makes the open action show the console as it was at the time of the selected event.
+    /// Makes the open action show the console as it was when the selected row was reported.
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
-        guard action == .open, let event = Self.event(state.list.target, state) else { return nil }
-        let concernsFailover = event.kind == .node || event.kind == .leader
-        // `.travel` shows the first state at or after this time. An earlier state would not show the event yet.
-        return [.travel(to: event.time, in: concernsFailover ? .failover : .overview)]
+        guard action == .open, let row = Self.row(state.list.target, state) else { return nil }
+        return [.travel(to: row.moment, in: row.kind == .incident ? .failover : .overview)]
     }
 
-    /// Records what has changed on the live broker, and reloads the list if it is open and has new events.
+    /// Records what has changed on the live broker, and reloads a list of events if it is open and has new ones.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        let countBefore = history.firstNumber + history.events.count
+        let numberBefore = history.nextNumber
         if !state.isReplay { history.observe(state.liveMonitor) }
-        let hasNewEvents = history.firstNumber + history.events.count > countBefore
-        return state.panel == .events && hasNewEvents ? [.reload(.events)] : []
+        let isListed = state.panel == .events || state.panel == .timeline
+        return isListed && history.nextNumber > numberBefore ? [.reload(state.panel)] : []
     }
 }
 
-private struct ListedEvent: Sendable {
-    let event: LoggedEvent
-    let clock: LocalClock
-    let nodes: NodeNames
+extension Action {
+    package static let switchEvents = Action(
+        name: "switch-events", defaultKeys: ["t"], label: "timeline/summary",
+        description: "list every event, or one row for each problem", group: .list, footerRank: 3,
+        run: { state in [.show(state.panel == .events ? .timeline : .events)] })
 }
 
-private let eventColumns: [Column<ListedEvent>] = [
-    .number("TIME", 16, 0, "month, day and time on this machine's clock", \.event.time)
-        .written { $0.clock.dayAndTime($0.event.time, decimals: 1) }.styled(
-            .dim
-        ).id("time"),
-    .text("KIND", 7, 2, "node, leader, alarm, problem, change, action or console", \.event.kind.rawValue).field("kind")
-        .styled(
-            .dim),
-    .text("SUBJECT", 20, 1, "the node, queue or other object", \.event.subject).field("subject"),
-    .name("EVENT", 30, "what happened", \.event.text).field("name", "what happened").drawn {
-        TextWidth.cutEnd($0.nodes.fit($0.event.text, $1), $1)
+extension Digest.Row {
+    fileprivate var ref: ObjectRef {
+        ObjectRef(.events, ObjectID(vhost: "", name: "\(kind.rawValue) \(start) \(place) \(headline)"))
+    }
+    fileprivate var words: String { "\(headline): \(place)" + (figure.isEmpty ? "" : ": \(figure)") }
+}
+
+private struct ListedRow: Sendable {
+    let row: Digest.Row
+    let position: Int
+    let times: String
+    let nodes: NodeNames
+
+    var role: ThemeRole { row.kind == .change ? .text : row.level.role }
+    var signAndTimes: String { "\(row.sign) \(times)" }
+}
+
+private let digestColumns: [Column<ListedRow>] = [
+    .count("WHEN", 13, 0, "from when to when, on this machine's clock; ? if the end was not watched", \.position)
+        .aligned(right: false).written(\.signAndTimes).wider((120, 19)).styled(\.role).id("time"),
+    .text("WHAT", 25, 0, "the problem, incident or change; └ marks what an incident has left behind", \.row.headline)
+        .field("what"),
+    .name("WHERE", 14, "the node, queue or other object, and its vhost", \.row.place).field("name", "its name").drawn {
+        TextWidth.cutMiddle($0.nodes.fit($0.row.place, $1), $1)
     },
+    .text("WORST FIGURE", 18, 1, "the worst that was seen of it", \.row.figure).wider((100, 28), (120, 36), (160, 50))
+        .drawn { TextWidth.cutEnd($0.row.figure, $1) }.id("figure"),
+    .field("kind", "problem, incident or change", text: \.row.kind.rawValue),
 ]

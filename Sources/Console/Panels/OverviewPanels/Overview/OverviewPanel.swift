@@ -113,7 +113,7 @@ package struct OverviewPanel: BackgroundPanel {
         guard !hasSameLists else { return }
         heldRows.update(state)
         let previousDashboard = dashboard
-        let rows = state.loadedQueues
+        let rows = state.loadedQueues.filter { !$0.id.isOfProbe }
         dashboard = Dashboard(
             state.monitor, queues: rows + placeholderRows(among: rows, state), selected: chosenRows[.queues]?.id,
             QueueContext(state))

@@ -14,7 +14,7 @@ struct CounterRise {
             window = steady.window
             return
         }
-        guard let course = counter.recentLoss, course.count > tolerated else { return nil }
+        guard let course = counter.recentLoss(), course.count > tolerated else { return nil }
         window = min(Balance.span, course.end - course.start)
         isSteady = false
         // A single burst may have come before its exchange or binding, as when an application starts.

@@ -29,8 +29,9 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
         let cause = Self(
             perSecond: rate, period: rise.window, lostCount: counter.change(over: Seconds(KeptCounters.span)),
             pause: rise.continues ? nil : rise.sinceLastGrowth)
-        let severity: Problem.Severity = rise.continues ? .warning : .info
-        return [cause.detection(severity, .broker, lasted: lasted, chart: (.refusals, counter))]
+        return [
+            cause.detection(.warning, .broker, lasted: lasted, chart: (.refusals, counter)).stopped(ago: cause.pause)
+        ]
     }
 
     /// The gap for a broker that shows signs of this problem, but whose counters cannot prove it.
@@ -70,16 +71,16 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
         return facts.hasCounters && closed > closuresPerUse * uses + toleratedMessages
     }
 
-    var how: String { "reached no exchange" }
+    var how: String { "refused by the broker" }
     var size: Double { perSecond }
 
     var summary: String {
-        if let pause { return "\(lostCount.counting("message")) \(how), the last \(pause.asAge) ago" }
-        return "publishes reach no exchange and are refused, \(perSecond.perSecond) (\(period.asAverage))"
+        if let pause { return lostCount.asPastLoss(how, ago: pause) }
+        return "publishes are refused, \(perSecond.perSecond) (\(period.asAverage)); the broker's log says why"
     }
 
     var figure: String {
-        pause == nil ? "\(perSecond.briefRate) reach no exchange" : "\(lostCount.brief) refused earlier"
+        pause == nil ? "\(perSecond.briefRate) are refused" : "\(lostCount.brief) refused earlier"
     }
 
     var evidence: [String] {

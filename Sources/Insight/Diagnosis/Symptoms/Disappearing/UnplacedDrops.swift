@@ -18,9 +18,11 @@ struct UnplacedDrops: Cause, LossOutsideBalances {
     static func detection(_ facts: Facts) -> Detection? {
         let candidates = DropCause.allCases.compactMap { cause -> (drops: UnplacedDrops, loss: Loss)? in
             // The balance of a queue takes a while to show the same loss.
-            guard let loss = facts.observed.nodeCounts?.drops[cause]?.recentLoss, loss.duration >= facts.periods.trend,
+            let since = facts.balanceMemory.explainedUntil[cause] ?? -.infinity
+            guard let loss = facts.observed.nodeCounts?.drops[cause]?.recentLoss(since: since),
+                loss.duration >= facts.periods.trend,
                 loss.count > 2 * Balance.tolerance, facts.continues(loss) || facts.isOpen(key.kind, key.subject),
-                !facts.queues.contains(where: { $0.accounts(for: cause) })
+                !areExplained(cause, facts)
             else { return nil }
             let pause = facts.continues(loss) ? nil : loss.pause
             return (Self(cause: cause, perSecond: loss.perSecond, lostCount: loss.count, pause: pause), loss)
@@ -34,8 +36,14 @@ struct UnplacedDrops: Cause, LossOutsideBalances {
         let isDeliberate = drops.cause == .rejected && drops.perSecond < QueueLoss.deliberateShare * publishRate
         let suspects = facts.balances.uncounted.keys.sorted().compactMap(facts.queue).filter { $0.canDrop(drops.cause) }
         return Detection(
-            key: key, severity: isDeliberate || drops.pause != nil ? .info : .warning,
-            objects: [.broker] + suspects.map(\.object), cause: drops, lasted: facts.now - loss.start, chart: nil)
+            key: key, severity: isDeliberate ? .info : .warning,
+            objects: [.broker] + suspects.map(\.object), cause: drops, lasted: facts.now - loss.start, chart: nil
+        ).stopped(ago: drops.pause)
+    }
+
+    /// Whether a queue is known to drop messages in this way, or is meant to.
+    static func areExplained(_ cause: DropCause, _ facts: Facts) -> Bool {
+        facts.queues.contains { $0.accounts(for: cause) }
     }
 
     var how: String {
@@ -51,7 +59,7 @@ struct UnplacedDrops: Cause, LossOutsideBalances {
 
     var summary: String {
         guard let pause else { return "\(perSecond.messagesPerSecond) are lost in an unknown queue: \(how)" }
-        return "an unknown queue lost \(lostCount.counting("message")), the last \(pause.asAge) ago: \(how)"
+        return "an unknown queue " + lostCount.asPastLoss(how, ago: pause)
     }
 
     var figure: String { pause == nil ? "\(perSecond.briefRate) in unknown queues" : "\(lostCount.brief) lost earlier" }
@@ -72,30 +80,14 @@ struct UnplacedDrops: Cause, LossOutsideBalances {
 }
 
 extension QueueFacts {
-    /// Whether the nodes count its dead letters as dropped. They also do if its dead-letter exchange does not exist.
-    private var lacksDeadLetterExchange: Bool {
-        if case .missingExchange = deadLetterFate { true } else { rules.deadLetterExchange == nil }
-    }
-
-    /// Whether its settings allow the queue to drop messages in this way.
-    fileprivate func canDrop(_ cause: DropCause) -> Bool {
-        guard record.type != .stream, lacksDeadLetterExchange else { return false }
-        return switch cause {
-        case .expired, .rejected: true
-        case .overflowed: rules.limitsLength
-        case .deliveryLimit: rules.deliveryLimit != nil
-        }
-    }
-
-    /// Whether the queue is known to drop messages in this way, or is meant to.
     fileprivate func accounts(for cause: DropCause) -> Bool {
-        let loss = facts.balances.losses.first { $0.queue == id }
-        // Its current settings say nothing about what it dropped before a repair.
-        if loss?.isRepaired == true { return true }
         guard lacksDeadLetterExchange else { return false }
-        let isLosing = departures?.loss != nil || loss != nil
+        let hasLoss = facts.balances.losses.contains { $0.queue == id && !$0.predatesBalance }
+        let hasExpiry =
+            cause == .expired && facts.backlogWatch.vanished.contains { $0.queue == id && $0.cause == .messageExpiry }
+        let isLosing = departures?.loss != nil || hasLoss || hasExpiry
         let isTemporary = record.isExclusive || record.isAutoDelete
-        let mayDropOnPurpose = role == .buffer || keepsLatestValue || isTemporary
+        let mayDropOnPurpose = isMeantToDrop || isTemporary
         return switch cause {
         case .expired: isLosing || role == .session || (mayDropOnPurpose && ttl != nil)
         case .overflowed: rules.limitsLength && (isLosing || mayDropOnPurpose || reachedLimit != nil)

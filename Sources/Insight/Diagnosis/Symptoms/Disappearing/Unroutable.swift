@@ -40,6 +40,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     let mayBeIntended: Bool
     var libraries: [ClientLibrary] = []
     var lostCount = 0
+    var share: Double?
     /// The seconds since the last message was unroutable, if the loss is not going on.
     var pause: Seconds?
     /// The bindings with whose removal the loss began, and how many messages have been unroutable since.
@@ -174,11 +175,24 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         }
         // If no exchange shows the loss in its own counters, but only one can be at fault, that one is blamed.
         let onlyCandidate = requiredSuspects.count == 1 ? requiredSuspects[0] : nil
-        let culprit = leakingSuspects.first ?? onlyCandidate
+        let blamedID = blamedExchange(in: loss.vhost.info.name, facts)?.id
+        // One burst in another exchange's counters does not take the blame from it.
+        let leader = leakingSuspects.first {
+            blamedID == nil || $0.exchange.info.id == blamedID || losesSteadily($0, facts)
+        }
+        let culprit = leader ?? onlyCandidate
         // The vhost's counter and the culprit's may disagree. Report the higher rate.
         let unintendedRateInVhost = loss.rate - loss.intendedRate
         let perSecond = max(unintendedRateInVhost, culprit?.unroutedRate ?? 0)
-        return [detection(of: loss, at: culprit?.exchange.info, perSecond: perSecond, namesClients: true, facts)]
+        let exchange = culprit?.exchange.info ?? blamedExchange(in: loss.vhost.info.name, facts)
+        return [detection(of: loss, at: exchange, perSecond: perSecond, namesClients: true, facts)]
+    }
+
+    /// The exchange of an open problem. A small loss shows in its counters only now and then, and it stays at fault in
+    /// between.
+    private static func blamedExchange(in vhost: String, _ facts: Facts) -> ExchangeInfo? {
+        let subjects = facts.openSubjects(of: kind).filter { $0.type == .exchange && $0.vhost.exact == vhost.exact }
+        return subjects.map(\.id).min().flatMap { facts.observed.exchanges[$0]?.info }
     }
 
     /// Describes the loss at one exchange, or in the whole vhost if `exchange` is nil. It is critical if the messages
@@ -204,6 +218,9 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
             mayBeIntended: isForSubscribers && origin == nil, origin: origin)
         cause.libraries = facts.libraries(of: cause.clients)
         cause.pause = loss.pause
+        let inflow =
+            exchange.flatMap { facts.observed.exchanges[$0.id]?.history.map(\.published).rate(over: window) } ?? 0
+        cause.share = inflow > 0 && loss.pause == nil ? min(1, max(0, perSecond) / inflow) : nil
         // The vhost's counter may include the messages of other exchanges.
         let ownShare = perSecond >= loss.rate ? 1 : max(0, perSecond) / loss.rate
         cause.lostCount = Int(ownShare * Double(loss.counter.change(over: Balance.span)))
@@ -217,11 +234,11 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         let lasted = loss.counter.risingFor(atRate: loss.rate, minGap: toleratedPause)
         let isSilentLoss = !cause.isReturned && !cause.mayBeIntended
         let subject = exchange.map { BrokerObject.exchange($0.id) } ?? BrokerObject(.vhost, name)
-        let ongoingSeverity: Problem.Severity = isSilentLoss ? .critical : .warning
         return cause.detection(
-            loss.pause == nil ? ongoingSeverity : .info, subject,
+            isSilentLoss ? .critical : .warning, subject,
             with: unboundQueues + starvedQueues + queuesCutOff(from: name, for: lasted, facts), lasted: lasted,
-            chart: (.unroutable, loss.counter))
+            chart: (.unroutable, loss.counter)
+        ).stopped(ago: loss.pause)
     }
 
     /// The removed bindings of an exchange with which the loss began, and the number of unroutable messages since then.
@@ -317,7 +334,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
 
     var summary: String {
         let from = clients.isEmpty ? "" : " from \(clients.map(\.name).distinctNames.listed)"
-        if let pause { return "\(lostCount.counting("message"))\(from) \(how), the last \(pause.asAge) ago" }
+        if let pause { return lostCount.asPastLoss(how, ago: pause) }
         let verb = isReturned ? "returns" : "drops"
         if let origin {
             let queues = origin.bindings.map(\.destination).distinctNames

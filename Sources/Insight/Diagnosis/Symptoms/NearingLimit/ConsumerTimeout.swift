@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// A delivery is close to the consumer timeout, or has exceeded it and was delivered again (RabbitMQ, "Consumers":
 /// delivery acknowledgement timeout).
@@ -16,6 +17,8 @@ struct ConsumerTimeout: ProblemRule {
     /// The number of samples per timeout that may show no unacked message, because the message is briefly back in the
     /// queue before it is redelivered.
     private static let samplesBetweenDeliveries = 2
+    /// Before 4.3, RabbitMQ looks for timeouts once in this time (`channel_tick_interval`).
+    private static let checkInterval: Seconds = 60
 
     let client: Client?
     let heldSeconds: Seconds
@@ -49,9 +52,9 @@ struct ConsumerTimeout: ProblemRule {
     init?(_ queue: QueueFacts) {
         guard queue.latest.total > 0, queue.isCounted else { return nil }
         let stall = queue.stalls.first
-        guard let consumer = stall?.consumer ?? queue.consumers.first, let timeout = queue.timeout(of: consumer) else {
-            return nil
-        }
+        // A consumer that has timed out may be reconnecting.
+        let consumer = stall?.consumer ?? queue.consumers.first
+        guard let timeout = queue.timeout(of: consumer) else { return nil }
         // After a timeout the same message is delivered again, so the count of deliveries no longer tells its age.
         let secondsWithoutAck = min(queue.settled.unchangedFor, queue.total.duration { $0 > 0 })
         let redelivered = queue.history.map(\.redelivered)
@@ -66,16 +69,28 @@ struct ConsumerTimeout: ProblemRule {
         let wasAlwaysHeld = unheldSamples <= Self.samplesBetweenDeliveries * timeoutsBegun
         // A message that was held almost without a break, and redelivered after about one timeout, was taken back by
         // the broker. A consumer that requeues or crashes would cause quicker redeliveries.
-        hasTimedOut = wasRedelivered && hadLongPause && wasAlwaysHeld
+        hasTimedOut =
+            wasRedelivered
+            && ((hadLongPause && wasAlwaysHeld) || Self.isEachHold(in: queue, about: timeout, over: secondsWithoutAck))
         let stalledFor = stall?.seconds ?? 0
         let isNearTimeout = stalledFor >= Self.nearShare * timeout
         guard hasTimedOut || isNearTimeout else { return nil }
         // After a timeout the message may have gone to any of the consumers.
         let isIdentified = !hasTimedOut || queue.record.consumers?.count == 1
-        client = isIdentified ? consumer.client : nil
+        client = isIdentified ? consumer?.client : nil
         isHeld = stall != nil
         heldSeconds = hasTimedOut ? secondsWithoutAck : stalledFor
         timeoutSeconds = timeout
+    }
+
+    /// Whether each of several deliveries was held for about as long as the timeout allows. That shows a timeout which is
+    /// too short for the samples, or after which the consumer stays away for a while.
+    private static func isEachHold(in queue: QueueFacts, about timeout: Seconds, over period: Seconds) -> Bool {
+        let held = stride(from: 0, to: min(period, Balance.span), by: 1).compactMap(queue.history.value).map(\.unacked)
+        let deliveries = queue.delivered.change(over: Seconds(held.count))
+        guard deliveries >= Timeline<Int>.minChangesForTrend else { return false }
+        let meanHold = Double(held.reduce(0, +)) / Double(deliveries)
+        return (observedShare.ofPause * timeout...timeout + checkInterval).contains(meanHold)
     }
 
     var clients: [Client] { client.map { [$0] } ?? [] }
@@ -84,15 +99,16 @@ struct ConsumerTimeout: ProblemRule {
         let name = client?.name ?? "a consumer"
         let timeout = "the consumer timeout of \(timeoutSeconds.asAge)"
         guard isHeld else { return "\(name) has finished nothing within \(timeout)" }
-        return hasTimedOut
-            ? "\(name) exceeded \(timeout), and the same message was delivered again"
-            : "\(name) has held a message for \(heldSeconds.asAge), and is about to exceed \(timeout)"
+        if hasTimedOut { return "\(name) exceeded \(timeout), and the same message was delivered again" }
+        return "\(name) has held a message for \(heldSeconds.asAge), "
+            + (isOverdue ? "beyond" : "and is about to exceed") + " \(timeout)"
     }
 
+    private var isOverdue: Bool { heldSeconds >= timeoutSeconds }
+
     var figure: String {
-        let isClose = isHeld && !hasTimedOut
-        return isClose
-            ? "close to the \(timeoutSeconds.asAge) timeout" : "timed out after \(timeoutSeconds.asAge)"
+        guard isHeld, !hasTimedOut else { return "timed out after \(timeoutSeconds.asAge)" }
+        return "\(isOverdue ? "beyond" : "close to") the \(timeoutSeconds.asAge) timeout"
     }
 
     var evidence: [String] {
@@ -101,9 +117,11 @@ struct ConsumerTimeout: ProblemRule {
     }
 
     var outlook: String? {
-        hasTimedOut
-            ? "If the job needs longer than the timeout, it starts again and again and never finishes."
-            : "In \((timeoutSeconds - heldSeconds).asAge) the broker takes the message back, and the job starts again."
+        if hasTimedOut {
+            return "If the job needs longer than the timeout, it starts again and again and never finishes."
+        }
+        let time = isOverdue ? "Within a minute" : "In \((timeoutSeconds - heldSeconds).asAge)"
+        return "\(time) the broker takes the message back, and the job starts again."
     }
 
     var remedies: [Remedy] {
@@ -117,9 +135,9 @@ struct ConsumerTimeout: ProblemRule {
 
 extension QueueFacts {
     /// The consumer's acknowledgement timeout; nil if it has none, or if the broker does not report it.
-    func timeout(of consumer: Consumer) -> Seconds? {
+    func timeout(of consumer: Consumer?) -> Seconds? {
         if facts.observed.traits.has(.classicIgnoresConsumerTimeout), record.type == .classic { return nil }
-        let milliseconds = consumer.info.consumerTimeout ?? rules["consumer-timeout"]?.integerValue
+        let milliseconds = consumer?.info.consumerTimeout ?? rules["consumer-timeout"]?.integerValue
         return milliseconds.flatMap { $0 > 0 ? Seconds(milliseconds: $0) : nil }
     }
 }

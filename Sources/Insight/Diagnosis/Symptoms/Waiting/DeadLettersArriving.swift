@@ -27,6 +27,7 @@ struct DeadLettersArriving: ProblemRule {
     private static let minBurst = 100
     /// While the problem is a warning, the thresholds for a warning are divided by this, so that it does not flap.
     private static let hysteresis = 2
+    private static let minShownShare = 0.01
 
     let count: Int
     /// The rate at which dead letters arrive; 0 if all ``count`` messages came in one burst.
@@ -126,6 +127,12 @@ struct DeadLettersArriving: ProblemRule {
 
     var size: Double { perSecond }
 
+    /// The share of its only origin's messages, unless that would be rounded to 0%.
+    private var notableShare: Double? {
+        guard origins.count == 1, let share = origins[0].share, share >= Self.minShownShare else { return nil }
+        return share
+    }
+
     var summary: String {
         if perSecond == 0 {
             return "has just received \(count.counting("message")) rejected by \(origins.map(\.queue).listed)"
@@ -140,7 +147,7 @@ struct DeadLettersArriving: ProblemRule {
         let growth = recentGrowth > 0 ? " (\(recentGrowth.asGrowth)/min)" : ""
         var text = "grows\(growth) due to \(from)"
         if !origins.isEmpty { text += " \(origins.map(\.queue).listed)" }
-        if origins.count == 1, let share = origins[0].share, share != 0 {
+        if let share = notableShare {
             text += " (\(Figures.percent(share))% of its messages)"
         }
         return text
@@ -148,7 +155,7 @@ struct DeadLettersArriving: ProblemRule {
 
     var figure: String {
         let amount = recentGrowth > 0 ? "\(recentGrowth.asGrowth)/min" : count.brief("message")
-        guard origins.count == 1, let share = origins[0].share, share != 0 else { return amount }
+        guard let share = notableShare else { return amount }
         let verb =
             switch origins[0].reason {
             case .rejected, nil: "fail"

@@ -39,6 +39,17 @@ struct StreamLag: ProblemRule {
         }
     }
 
+    /// The gap for the streams that have more readers than report their lag.
+    static func gap(_ facts: Facts) -> Gap? {
+        let measured = Dictionary(facts.observed.streams.readers.values.map { ($0.info.queue, 1) }, uniquingKeysWith: +)
+        let streams = facts.observed.queues.records.filter { id, record in
+            guard record.type == .stream else { return false }
+            let readerCount = record.consumers?.count { !$0.isWarrensOwn } ?? record.consumerCount ?? 0
+            return readerCount > measured[id, default: 0]
+        }
+        return streams.isEmpty ? nil : .readersUnmeasured(streams.keys.sorted())
+    }
+
     /// Whether the reader has been falling behind for long enough to make a trend, as observed or as estimated from its
     /// lag and the rate at which that grows.
     private static func isGrowing(_ lags: Timeline<Int>, offsetUnchangedFor: Seconds, _ facts: Facts) -> Bool {

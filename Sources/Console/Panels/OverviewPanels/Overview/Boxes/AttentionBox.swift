@@ -80,7 +80,7 @@ struct AttentionBox: BoxView {
 
     /// Whether each line has room for its figure and its key. This does not depend on the figures, which keep changing.
     private func showsFigures(in width: Int) -> Bool {
-        let nameWidth = min(lines.widest(\.problem.title), Self.maxNameWidth)
+        let nameWidth = min(lines.widest { state.name(of: $0.problem) }, Self.maxNameWidth)
         let textWidth = lines.widest(\.problem.headline) + nameWidth + Problem.maxFigureWidth + 3 * Self.gap
         return textWidth + Self.ageWidth + Self.usualHintWidth <= width
     }

@@ -37,8 +37,20 @@ struct ExchangesBox: BoxView {
     var isStale: Bool { state.monitor.exchanges.isStale }
 
     /// The height of one exchange: its own line, and from 1 to `limit` lines for its branches.
+    /// From this share of unroutable messages on, an exchange is drawn as a dead end.
+    private static let maxPartialShare = 0.95
+
     private func rows(of route: Dashboard.Route, withBranches limit: Int) -> Int {
-        1 + max(1, min(route.branches?.count ?? 0, limit))
+        let lossRows = unroutableShare(of: route) == nil ? 0 : 1
+        return 1 + max(1, min(route.branches?.count ?? 0, limit)) + lossRows
+    }
+
+    /// The share of an exchange's messages that match none of its bindings, if it has a problem and others do match.
+    private func unroutableShare(of route: Dashboard.Route) -> Double? {
+        guard route.branches?.isEmpty == false, let problem = state.problems[.exchange(route.exchange.id)].first else {
+            return nil
+        }
+        return problem.cause.share.flatMap { $0 < Self.maxPartialShare ? $0 : nil }
     }
 
     /// The height of all exchanges together, if each shows at most `limit` branches.
@@ -126,12 +138,19 @@ struct ExchangesBox: BoxView {
     private func drawBranches(
         _ route: Dashboard.Route, problem: ThemeRole?, in area: Rect, end: Int, _ canvas: inout Canvas
     ) {
-        let lineCount = area.rows - 1
-        guard lineCount > 0 else { return }
-        // The only problem that an exchange can have is unroutable messages, which are drawn as a dead end.
-        guard let branches = route.branches, !branches.isEmpty, problem == nil else {
+        guard area.rows > 1 else { return }
+        // The only problem that an exchange can have is unroutable messages.
+        let share = unroutableShare(of: route)
+        let losesAll = share == nil && state.problems[.exchange(route.exchange.id)].contains { $0.stoppedAt == nil }
+        guard let branches = route.branches, !branches.isEmpty, !losesAll else {
             return drawDeadEnd(of: route, problem: problem, row: area.row + 1, &canvas)
         }
+        if let share {
+            canvas.put([("├─✖ \(Figures.percent(max(share, 0.01)))% unroutable", problem ?? .dim)], row: area.row + 1)
+        }
+        let area = share == nil ? area : area.below(1)
+        let lineCount = area.rows - 1
+        guard lineCount > 0 else { return }
         // If the branches do not all fit, the last line counts the remaining ones.
         let visibleBranches = branches.prefix(branches.count > lineCount ? lineCount - 1 : lineCount)
         // When space is short, drop the routing keys and then the rates before truncating the queue names. The Queues
