@@ -72,7 +72,7 @@ class Incident:
         head, *lines = map(json.loads, gzip.open(self.file))
         self.origin = next(line["source"]["wallClock"] for line in lines if "source" in line)
         self.events = [event for line in lines for event in line.get("timeline", {}).get("events", [])]
-        self.report = warren("replay", "--report", self.file)
+        self.report = warren("replay", "--timeline", self.file)
         self.gaps = {each.name: list(each.gaps()) for each in self.applications}
         parts = {"source", "cluster", "flows", "precision"}
         news = [line for line in lines if parts & set(line) or line.get("timeline", {}).get("events")]

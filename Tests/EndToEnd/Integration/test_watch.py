@@ -1,5 +1,6 @@
 """`warren watch` and the history, on Warren's broker. test_memory.py has what takes minutes and a RabbitMQ."""
 import contextlib
+import fcntl
 import json
 import os
 import random
@@ -9,7 +10,7 @@ import time
 
 import pytest
 
-from brokers import Warren, eventually, free_port, http, output, run
+from brokers import Warren, eventually, free_port, http, output, run, tethered
 from terminal import Console
 from watcher import Watcher, from_guide, history_files, history_text
 
@@ -65,6 +66,22 @@ def test_a_restart_and_a_changed_password_are_unknown_and_are_outlasted(binary, 
     assert {file.stat().st_mode & 0o777 for file in history_files(tmp_path)} == {0o600}
 
 
+def test_a_watcher_notifies_although_nobody_reads_its_output(binary, broker, tmp_path):
+    reach_limit(broker)
+    (tmp_path / "warren").mkdir()
+    (tmp_path / "warren/config.yaml").write_text(json.dumps({"notify": {"command": ["touch", str(tmp_path / "notified")]}}))
+    reader, writer = os.pipe()
+    os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+    command = tethered([binary, "watch", broker.url(), "--listen", 0], {"XDG_CONFIG_HOME": tmp_path, "XDG_STATE_HOME": tmp_path})
+    with subprocess.Popen(command, stdout=writer, stderr=writer) as watcher:
+        try:
+            eventually((tmp_path / "notified").exists, "the notification")
+        finally:
+            watcher.kill()
+            os.close(reader)
+            os.close(writer)
+
+
 def test_a_full_disk_costs_only_the_history(binary, broker, tmp_path):
     if run("unshare", "-rm", "true").returncode != 0:
         pytest.skip("this user cannot create a mount namespace")
@@ -93,12 +110,14 @@ def test_a_later_console_shows_the_gap_and_what_differs_and_goes_back_to_an_even
     with Console(tmp_path, "env", "LINES=40", "COLUMNS=120", binary, broker.url()) as console:
         console.expect("Overview")
         console.press(":events\r")
+        console.expect("Not watched for", "Queue deleted", "A limit has been reached")
+        console.press("t")
         console.expect("not watched for", "queue deleted", "policy deleted", "while not watched", "limit of 3 queues")
         console.press("/limit of 3\r", "G", "\r")
         console.expect("paused")
         console.press("2")
         console.expect("invoices")
-    report = warren(binary, tmp_path, "replay", broker.url())
+    report = warren(binary, tmp_path, "replay", broker.url(), "--timeline")
     assert report.returncode == 0 and "limit of 3 queues" in report.stdout and "not watched for" in report.stdout, report
 
 
@@ -131,7 +150,7 @@ def test_kills_and_two_writers_leave_a_history_that_can_be_read(binary, broker, 
                 broker.api("PUT", f"queues/%2F/q{dice.random()}", {"durable": True})
                 time.sleep(dice.uniform(0, 2))
                 watcher.process.kill()
-        report = warren(binary, tmp_path, "replay", broker.url())
+        report = warren(binary, tmp_path, "replay", broker.url(), "--timeline")
         assert report.returncode == 0 and report.stdout.count("started watching") >= number + 1, report
         # The history dates a run to the second, and merges the events of runs that overlap.
         time.sleep(1)

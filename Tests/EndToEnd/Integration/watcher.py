@@ -8,7 +8,7 @@ import zlib
 
 from brokers import HERE, PATIENCE, eventually, http, tethered
 
-GUIDE = HERE.parents[2] / "docs/console/watch.md"
+GUIDE = HERE.parents[2] / "docs/monitoring.md"
 
 
 def from_guide(word):

@@ -56,7 +56,9 @@ struct LifeTests {
         let watch = try Watch(minutes: 3) {
             let isBefore = $0.time < 100
             guard isBefore || isDeclaredAgain else { return }
-            $0.queue("worker-b", ready: isBefore ? 240 - $0.time : 0, acked: isBefore ? $0.time : 0, more: ["auto_delete": true])
+            $0.queue(
+                "worker-b", ready: isBefore ? 240 - $0.time : 0, acked: isBefore ? $0.time : 0,
+                more: ["auto_delete": true])
             $0.consumer("worker", of: "worker-b", acked: $0.time % 100)
         }
         #expect(watch.alarms == ["warning backlog-lost worker-b"])
@@ -74,10 +76,13 @@ struct LifeTests {
         }
         #expect(watch.raised.isEmpty && watch.diagnosis.log.changes.map(\.name) == ["news"])
         let totals = try #require(watch.verdict.balance?.totals)
-        #expect(totals.lost == 1_000 && totals.intended == 1_000 && watch.verdict.balance?.rows.map(\.place.name) == ["news"])
+        #expect(
+            totals.lost == 1_000 && totals.intended == 1_000
+                && watch.verdict.balance?.rows.map(\.place.name) == ["news"])
     }
 
-    @Test("a queue that was draining, or was seen with messages only once, ends without a loss", arguments: [true, false])
+    @Test(
+        "a queue that was draining, or was seen with messages only once, ends without a loss", arguments: [true, false])
     func endsDrained(isDraining: Bool) throws {
         let watch = try Watch(minutes: 3) {
             guard $0.time < 100 else { return }
@@ -93,7 +98,9 @@ struct LifeTests {
         let watch = try Watch(minutes: 4) { if $0.time < 120 { $0.queue("jobs", ["x-expires": 120_000], ready: 815) } }
         #expect(watch.raised == ["warning queue-expires jobs", "warning backlog-lost jobs"])
         #expect(watch.verdict.balance?.totals?.lost == 815)
-        #expect(watch.diagnosis.log.end(ofAlarm: Problem.Key(kind: .queueExpires, subject: BrokerObject(.queue, "jobs", in: "/"))) == nil)
+        #expect(
+            watch.diagnosis.log.end(
+                ofAlarm: Problem.Key(kind: .queueExpires, subject: BrokerObject(.queue, "jobs", in: "/"))) == nil)
     }
 
     @Test("a purge or a deletion is on purpose only if Warren did it", arguments: [false, true], [false, true])
@@ -103,11 +110,15 @@ struct LifeTests {
         if isByWarren { watch.intervene(isDeletion ? .deletedQueue(id) : .purgedQueue(id)) }
         try watch.pass(120) { if !isDeletion { $0.queue("jobs.dlq", unread: 500) } }
         let totals = try #require(watch.verdict.balance?.totals)
-        #expect(watch.raised.isEmpty && [totals.removed, totals.vanished, totals.lost] == [500, isByWarren ? 0 : 500, 0])
-        #expect(watch.diagnosis.log.changes.contains { $0.text.hasSuffix("as in a purge") } == (!isByWarren && !isDeletion))
+        #expect(
+            watch.raised.isEmpty && [totals.removed, totals.vanished, totals.lost] == [500, isByWarren ? 0 : 500, 0])
+        #expect(
+            watch.diagnosis.log.changes.contains { $0.text.hasSuffix("as in a purge") } == (!isByWarren && !isDeletion))
     }
 
-    @Test("a backlog that vanishes is lost if the node has counted it as expired, and no other queue explains that", arguments: [false, true])
+    @Test(
+        "a backlog that vanishes is lost if the node has counted it as expired, and no other queue explains that",
+        arguments: [false, true])
     func countedExpiry(hasOtherQueue: Bool) throws {
         let watch = try Watch(minutes: 4) {
             let gone = $0.time < 100 ? 0 : 500
@@ -121,7 +132,9 @@ struct LifeTests {
 
     @Test("waiting is the measured backlog, and what nothing explains is unaccounted for")
     func measuredBacklog() throws {
-        let watch = try Watch(minutes: 1) { $0.queue("codes", ready: min(240, 60 * $0.time), unread: max(0, 60 * $0.time - 240)) }
+        let watch = try Watch(minutes: 1) {
+            $0.queue("codes", ready: min(240, 60 * $0.time), unread: max(0, 60 * $0.time - 240))
+        }
         let totals = try #require(watch.verdict.balance?.totals)
         #expect([totals.published, totals.waiting, totals.unaccounted + totals.lost] == [600, 240, 360])
     }
@@ -157,7 +170,9 @@ struct LifeTests {
         // As in the broker's samples, it has zeros for the time of its earlier life.
         func build(_ scene: inout Scene, from start: Int) {
             let time = start + scene.time
-            scene.consumed("orders", ["x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dlq"], acked: 2 * time, rejected: 2 * time)
+            scene.consumed(
+                "orders", ["x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dlq"], acked: 2 * time,
+                rejected: 2 * time)
             let taken = 2 * max(0, time - 120)
             scene.consumed("dlq", acked: taken, unread: -taken)
         }
@@ -178,7 +193,9 @@ struct LifeTests {
     func sharedDeadLetters() throws {
         let watch = try Watch(minutes: 5) {
             $0.consumed("guilty", ["x-dead-letter-exchange": "dead"], rejected: 4 * $0.time)
-            $0.consumed("innocent", ["x-dead-letter-exchange": "dead", "x-dead-letter-routing-key": "key"], rejected: 5 * $0.time)
+            $0.consumed(
+                "innocent", ["x-dead-letter-exchange": "dead", "x-dead-letter-routing-key": "key"],
+                rejected: 5 * $0.time)
             $0.queue("dlq", ready: 6 * $0.time, unread: -6 * $0.time)
             $0.exchange("dead", to: ["dlq"])
         }
@@ -187,7 +204,9 @@ struct LifeTests {
 
     @Test("a loss stays in the ten minutes after its queue is deleted")
     func lossOfDeletedQueue() throws {
-        let watch = try Watch(minutes: 8) { if $0.time < 240 { $0.consumed("orders", acked: 3 * $0.time, rejected: $0.time) } }
+        let watch = try Watch(minutes: 8) {
+            if $0.time < 240 { $0.consumed("orders", acked: 3 * $0.time, rejected: $0.time) }
+        }
         let totals = try #require(watch.verdict.balance?.totals)
         #expect(watch.alarms == ["warning dead-letters-lost orders"] && [totals.published, totals.lost] == [920, 190])
     }
@@ -212,11 +231,13 @@ struct LifeTests {
 
     @Test("zeros from before a restart do not make waiting messages look new")
     func zerosAfterRestart() throws {
-        var watch = Watch(maxWaits: [try MaxWait("orders=60s")])
+        var watch = Watch(maxWaits: [try #require(MaxWait(pattern: "orders", limit: "60s"))])
         try watch.pass(10) {
             $0.queue("orders", ready: 50, unread: -50)
             let queue = try $0.listedQueues()[0]
-            $0.readings = [.queue(queue, past: KeptCounters(figures: ["messages": [0, 0, 0], "messages_ready": [0, 0, 0]]))]
+            $0.readings = [
+                .queue(queue, past: KeptCounters(figures: ["messages": [0, 0, 0], "messages_ready": [0, 0, 0]]))
+            ]
         }
         #expect(watch.verdict.health == .unknown)
     }

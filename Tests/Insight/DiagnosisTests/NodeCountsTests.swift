@@ -155,7 +155,8 @@ struct NodeCountsTests {
     func repair() throws {
         var watch = try Watch(minutes: 2) { $0.readings = [.nodeCounters([NodeCounters(refused: $0.time)])] }
         #expect(watch.alarms == ["warning missing-exchange broker"])
-        #expect(watch.summary.hasPrefix("publishes are refused") && watch.summary.hasSuffix("the broker's log says why"))
+        #expect(
+            watch.summary.hasPrefix("publishes are refused") && watch.summary.hasSuffix("the broker's log says why"))
         try watch.pass(60) { $0.readings = [.nodeCounters([NodeCounters(refused: 120)])] }
         #expect(watch.alarms == watch.raised && watch.verdict.balance?.rows.map(\.count) == [120])
         #expect(watch.summary == "lost 120 messages: refused by the broker; the loss stopped 50s ago")

@@ -120,7 +120,10 @@ struct Scene {
         also otherQueue: String? = nil, more: Fields = [:], connection: Fields = [:]
     ) {
         let counts = ["deliver_get": unacked + acked + other, "ack": acked]
-        channel(client, counts, more: ["messages_unacknowledged": .integer(unacked), "consumer_count": otherQueue == nil ? 1 : 2], connection: connection)
+        channel(
+            client, counts,
+            more: ["messages_unacknowledged": .integer(unacked), "consumer_count": otherQueue == nil ? 1 : 2],
+            connection: connection)
         consumers.append(
             [
                 "queue": .object(["vhost": "/", "name": .string(queue)]), "consumer_tag": .string(client),
@@ -131,7 +134,8 @@ struct Scene {
                 ]),
             ] + more)
         guard let otherQueue else { return }
-        consumers.append(consumers[consumers.count - 1] + ["queue": .object(["vhost": "/", "name": .string(otherQueue)])])
+        consumers.append(
+            consumers[consumers.count - 1] + ["queue": .object(["vhost": "/", "name": .string(otherQueue)])])
     }
 
     /// Adds an AMQP 1.0 client with one session, whose links consume a queue.
@@ -160,7 +164,9 @@ struct Scene {
     }
 
     /// Adds a channel with its own connection.
-    mutating func channel(_ client: String, _ counts: [String: Int], more: Fields = [:], connection fields: Fields = [:]) {
+    mutating func channel(
+        _ client: String, _ counts: [String: Int], more: Fields = [:], connection fields: Fields = [:]
+    ) {
         connection(client, more: fields)
         channels.append(
             [

@@ -9,7 +9,9 @@ struct WordsTests {
 
     @Test("a queue that an application has kept empty is a work queue, whatever its name")
     func errorReports() throws {
-        let watch = try Watch(minutes: 5) { $0.queue("error-reports", ready: max(0, $0.time - 50), acked: min($0.time, 50)) }
+        let watch = try Watch(minutes: 5) {
+            $0.queue("error-reports", ready: max(0, $0.time - 50), acked: min($0.time, 50))
+        }
         #expect(watch.alarms == ["warning no-consumer error-reports"])
     }
 
@@ -18,10 +20,13 @@ struct WordsTests {
         let watch = try Watch(minutes: 8) {
             let held = (60..<360).contains($0.time) ? 100 : 0
             $0.queue(
-                "jobs.dlq", ["x-queue-type": "quorum"], ready: 200 - held, unacked: held, returned: $0.time < 360 ? 0 : 100,
+                "jobs.dlq", ["x-queue-type": "quorum"], ready: 200 - held, unacked: held,
+                returned: $0.time < 360 ? 0 : 100,
                 more: ["consumers": .integer(held / 100)])
             guard held > 0 else { return }
-            $0.channel("browser", ["deliver_get": held], more: ["messages_unacknowledged": .integer(held)], connection: Self.warren)
+            $0.channel(
+                "browser", ["deliver_get": held], more: ["messages_unacknowledged": .integer(held)],
+                connection: Self.warren)
         }
         #expect(watch.raised.isEmpty && watch.diagnosis.log.changes.isEmpty)
     }
@@ -55,7 +60,8 @@ struct WordsTests {
         #expect(watch.verdict.alarms.first?.problem.cause.share.map { (0.04...0.06).contains($0) } == true)
     }
 
-    @Test("a worker that hangs is found although its channel still acknowledges another queue", arguments: [true, false])
+    @Test(
+        "a worker that hangs is found although its channel still acknowledges another queue", arguments: [true, false])
     func sharedChannel(hangs: Bool) throws {
         let watch = try Watch(minutes: 10) {
             let own = hangs ? min($0.time, 240) : $0.time
@@ -63,7 +69,9 @@ struct WordsTests {
             $0.queue("reviews", unacked: 2, acked: 2 * $0.time)
             $0.queue("reviews.control", acked: 2 * control)
             $0.consumer("first", of: "reviews", prefetch: 1, unacked: 1, acked: own + control, also: "reviews.control")
-            $0.consumer("second", of: "reviews", prefetch: 1, unacked: 1, acked: 2 * $0.time - own + control, also: "reviews.control")
+            $0.consumer(
+                "second", of: "reviews", prefetch: 1, unacked: 1, acked: 2 * $0.time - own + control,
+                also: "reviews.control")
         }
         #expect(watch.alarms == (hangs ? ["warning stuck-consumer reviews"] : []))
         #expect(watch.verdict.alarms.flatMap(\.problem.cause.clients).map(\.name) == (hangs ? ["first"] : []))
@@ -74,7 +82,9 @@ struct WordsTests {
         var turnover = Turnover()
         for look in 0..<9 {
             let client = look == 7 ? "on-demand" : "crashing"
-            let fields: Fields = ["name": .string("port \(look)"), "client_properties": .object(["connection_name": .string(client)])]
+            let fields: Fields = [
+                "name": .string("port \(look)"), "client_properties": .object(["connection_name": .string(client)]),
+            ]
             turnover.record([try ConnectionInfo(fields: fields)], at: Seconds(3 * look))
         }
         #expect(turnover.clientName == "crashing")
@@ -82,10 +92,14 @@ struct WordsTests {
 
     @Test("a link that a policy calls for, and that is not listed, is down", arguments: [true, false])
     func missingLink(isListed: Bool) throws {
-        let link = try FederationLink(fields: ["vhost": "/", "upstream": "lyon", "type": "exchange", "exchange": "events", "status": "running"])
+        let link = try FederationLink(fields: [
+            "vhost": "/", "upstream": "lyon", "type": "exchange", "exchange": "events", "status": "running",
+        ])
         let watch = try Watch(minutes: 1) {
             $0.exchange("events", "fanout")
-            $0.policies = [PolicyInfo(vhost: "/", name: "far", pattern: "^events$", definition: ["federation-upstream": "lyon"])]
+            $0.policies = [
+                PolicyInfo(vhost: "/", name: "far", pattern: "^events$", definition: ["federation-upstream": "lyon"])
+            ]
             $0.readings = [.federationLinks(isListed ? [link] : [])]
         }
         #expect(watch.alarms == (isListed ? [] : ["warning federation-down lyon"]))
@@ -97,7 +111,8 @@ struct WordsTests {
             // Each attempt lasts for the timeout of 20 s, and the worker then stays away for as long.
             let isHeld = $0.time % 40 < 20
             $0.queue(
-                "jobs", ["x-queue-type": "quorum", "x-consumer-timeout": 20_000], ready: isHeld ? 0 : 1, unacked: isHeld ? 1 : 0,
+                "jobs", ["x-queue-type": "quorum", "x-consumer-timeout": 20_000], ready: isHeld ? 0 : 1,
+                unacked: isHeld ? 1 : 0,
                 redelivered: $0.time / 40, returned: isHeld ? 0 : 1)
             if isHeld { $0.consumer("worker \($0.time / 40)", of: "jobs", unacked: 1) }
         }
@@ -106,14 +121,19 @@ struct WordsTests {
 
     @Test("a message that is held beyond its timeout is not about to exceed it")
     func lateTimeout() throws {
-        let watch = try Watch(minutes: 1, version: "3.13.7") { $0.consumed("jobs", ["x-consumer-timeout": 5_000], unacked: 1) }
+        let watch = try Watch(minutes: 1, version: "3.13.7") {
+            $0.consumed("jobs", ["x-consumer-timeout": 5_000], unacked: 1)
+        }
         #expect(watch.summary == "worker has held a message for 50s, beyond the consumer timeout of 5s")
     }
 
-    @Test("a delivery limit that nacks do not count towards is said never to strike", arguments: [("4.3.6", true), ("4.0.5", false)])
+    @Test(
+        "a delivery limit that nacks do not count towards is said never to strike",
+        arguments: [("4.3.6", true), ("4.0.5", false)])
     func idleLimit(version: String, isIdle: Bool) throws {
         let watch = try Watch(minutes: 3, version: version) {
-            $0.consumed("jobs", ["x-queue-type": "quorum", "x-delivery-limit": 4], unacked: 1, redelivered: 3 * $0.time)
+            $0.consumed(
+                "jobs", ["x-queue-type": "quorum", "x-delivery-limit": 4], unacked: 1, redelivered: 3 * $0.time)
         }
         let outlook = try #require(watch.verdict.alarms.first?.problem.cause.outlook)
         #expect(outlook.hasPrefix("The delivery limit of 4 will never strike") == isIdle)

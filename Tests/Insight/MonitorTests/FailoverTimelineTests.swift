@@ -305,7 +305,17 @@ func stillSafe() {
     let several = StillSafe(
         Fixture.recording(now: 9_000),
         listed: [.placed("invoices", on: ["warren1"]), .placed("audit", on: ["warren3"])])
-    #expect(several.sentence.hasSuffix("mail, invoices and 1 more have no replica."))
+    #expect(several.sentence.hasSuffix("3 queues have one copy, on warren1, warren2 and 1 more."))
+    let lone = ["a", "b", "warren.probe.x"].map { name in
+        var queue = QueueInfo.placed(name, on: ["warren2"])
+        queue.type = .quorum
+        queue.members = ["warren2"]
+        queue.online = ["warren2"]
+        return queue
+    }
+    #expect(
+        StillSafe(Fixture.recording(now: 9_000), listed: lone).sentence.hasSuffix(
+            "no replicated queue stops. 3 queues have one copy, on warren2."))
     var recording = ClusterLog()
     var answer = Fixture.answer()
     answer.nodes[0].state = .minority

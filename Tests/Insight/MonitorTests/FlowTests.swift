@@ -54,6 +54,33 @@ import WarrenReports
         }
     }
 
+    @Test("a busy queue whose clients stay away after a failure has had no traffic", arguments: [true, false])
+    func silence(wasBusy: Bool) {
+        var flow = QueueFlow(id: id("orders"))
+        for step in 0..<40 {
+            let rate = step > 19 || (wasBusy && step <= 10) ? 50.0 : 0
+            flow.samples[step] = QueueFlow.Sample(published: rate, delivered: rate, finished: rate, depth: 0)
+        }
+        var log = ClusterLog()
+        log.flows = [flow]
+        log.now = 200_000
+        let window = FailoverWindow(until: log.now, count: 40, precision: 1_000)
+        let line = FlowLine(of: flow.id, in: log, window: window, judging: 52_000...200_000)
+        #expect(line.delivery == (wasBusy ? .silent(45_000) : .moving) && (line.interruption > 0) == wasBusy)
+    }
+
+    @Test("the probe's messages are left out of the broker's rates")
+    func probeRates() {
+        var probe = QueueInfo(vhost: "/", name: "warren.probe.x.1")
+        var stats = MessageStats()
+        stats.publish = Measured(0, rate: 30)
+        probe.messageStats = stats
+        stats.publish = Measured(0, rate: 42)
+        stats.confirm = Measured(0, rate: 29)
+        stats.removeRates(of: [probe])
+        #expect(stats.publish?.rate == 12 && stats.confirm?.rate == 0)
+    }
+
     @Test("a standby consumer's wait is explained by the setting, and the worst queues come first")
     func standby() throws {
         let log = try log("standby")

@@ -4,7 +4,7 @@ import Synchronization
 /// Does work that may block, such as writing to a pipe that nobody reads, on a thread of its own and in order.
 final class Outlet: Sendable {
     /// If the work falls behind by this many jobs, further ones are skipped.
-    private static let maxBacklog = 10_000
+    static let maxBacklog = 10_000
     /// How long ``finish()`` waits.
     private static let timeout = DispatchTimeInterval.seconds(3)
 

@@ -9,14 +9,8 @@ extension Digest {
         let problems = rows.filter { $0.kind != .change }
         let total = problems.reduce(0) { $0 + $1.count }
         let ended = problems.filter(\.hasEnded).reduce(0) { $0 + $1.count }
-        let state =
-            switch (total, ended) {
-            case (0, _): "no problem was seen"
-            case (1, 1): "1 problem, which has ended"
-            case (_, 0): total.counting("problem") + (total == 1 ? ", which has not ended" : ", none has ended")
-            case (_, total): "\(total.grouped) problems, all have ended"
-            default: "\(total.grouped) problems, \(ended.grouped) \(ended == 1 ? "has" : "have") ended"
-            }
+        let unseen = problems.filter { !$0.hasEnded && $0.end != .ongoing }.reduce(0) { $0 + $1.count }
+        let state = Self.state(total: total, ended: ended, unseen: unseen)
         let lost = problems.reduce(0) { $0 &+ $1.lost }
         let sentences = [
             (start.map { "Since \(clock.minute($0, seenFrom: now)): \(state)" } ?? state.capitalizedFirst) + ".",
@@ -25,6 +19,20 @@ extension Digest {
             omission.map { $0.capitalizedFirst + "." },
         ]
         return sentences.compactMap { $0 }.joined(separator: " ")
+    }
+
+    /// `unseen` counts the problems whose end was not watched.
+    private static func state(total: Int, ended: Int, unseen: Int) -> String {
+        let ongoing = total - ended - unseen
+        if total == 0 { return "no problem was seen" }
+        if total == 1, unseen == 1 { return "1 problem, whose end was not seen" }
+        if total == 1 { return ended == 1 ? "1 problem, which has ended" : "1 problem, which goes on" }
+        let clauses = [
+            total.counting("problem"), ended > 0 ? "\(ended.grouped) \(ended == 1 ? "has" : "have") ended" : nil,
+            ongoing > 0 ? "\(ongoing.grouped) \(ongoing == 1 ? "goes" : "go") on" : nil,
+            unseen > 0 ? "the end of \(unseen.grouped) was not seen" : nil,
+        ]
+        return clauses.compactMap { $0 }.joined(separator: ", ")
     }
 }
 

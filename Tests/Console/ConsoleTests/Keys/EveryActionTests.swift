@@ -125,6 +125,9 @@ struct ActionCheck {
         case .stopMove:
             _ = press()
             #expect(state.status?.text == "stop: no move, tail or drill is running")
+        case .switchEvents:
+            _ = press()
+            #expect(state.panel == .timeline)
         case .fold:
             _ = press()
             #expect(state.status?.text == "Every queue has its own row.")

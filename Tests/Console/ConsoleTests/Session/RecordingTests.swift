@@ -69,7 +69,7 @@ private func watched() throws -> ConsoleState {
         #expect(ready() == 3_000)
         _ = state.run(line: "goto 0:01:06")
         #expect(ready() == 1_000)
-        _ = state.run(line: "events") + state.setFilter("kind=alarm") + state.press([.down, .enter])
+        _ = state.run(line: "timeline") + state.setFilter("kind=alarm") + state.press([.down, .enter])
         #expect(ready() == 3_000 && state.panel == .overview)
         _ = state.press(["2", "p"])
         #expect(state.dialog == nil && state.status?.text.contains("read-only") == true)

@@ -1,4 +1,5 @@
 import Testing
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenReports
@@ -41,6 +42,26 @@ struct WatchNotifierTests {
         var night = Night(sendsEnds: sendsEnds)
         #expect(night.pass(400, raiseAlarm) == [.problem])
         #expect(night.pass(120) == (sendsEnds ? [.ended] : []))
+    }
+
+    @Test("a check lists the problems that it has found beside the part that it could not see")
+    func partlyUnknown() {
+        var state = Fixture.monitor()
+        state.nodes.error = .forbidden("the list of nodes", tagNeeded: "monitoring")
+        var examiner = Examiner()
+        examiner.examine(&state)
+        let lines = Check(state, muting: Muting(nil, lossyQueues: [], state), vhost: nil).lines
+        #expect(
+            lines.contains { $0.contains("queue payments") } && lines.contains { $0.hasPrefix("not checked: nodes") })
+    }
+
+    @Test("a notice names the vhost if the broker has several")
+    func vhost() {
+        let calls = Verdict(Fixture.monitor().problems).alarms.map { Bell.Call(context: nil, line: $0) }
+        for hasSeveral in [true, false] {
+            let lines = Notice(calls, on: "production", hasSeveralVhosts: hasSeveral)?.lines ?? []
+            #expect(lines.contains { $0.hasPrefix("production: payments in /: ") } == hasSeveral)
+        }
     }
 
     @Test("a problem that pauses for half a minute has not ended")
