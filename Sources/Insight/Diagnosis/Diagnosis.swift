@@ -162,10 +162,7 @@ package struct Diagnosis: Sendable {
             detection.key = cause.key
             return detection
         }
-        // The first detection of a key counts, so the worst come first, and then those that still go on.
-        return (continued + detections).sorted {
-            ($0.severity, $0.stoppedFor == nil ? 1 : 0) > ($1.severity, $1.stoppedFor == nil ? 1 : 0)
-        }
+        return (continued + detections).worstFirst
     }
 
     /// Drops a general symptom, such as "work waits", if its severity is only `info` or if a more specific problem of

@@ -122,7 +122,6 @@ private struct Report {
             ("Nodes", table(["Node", "State", "From", "For", "Evidence"], nodeRows)),
             ("Queues", table(queueHeads, outages.map(\.cells))),
             ("Messages", messagesSection),
-
             ("Peaks", table(["Metric", "Peak", "At"], peakRows)),
             ("Not measured", notMeasuredSentences.map { "- " + $0 }.joined(separator: "\n")),
         ]

@@ -1,4 +1,5 @@
 import Testing
+import WarrenBasics
 import WarrenManagementModel
 
 @testable import WarrenDiagnosis

@@ -139,4 +139,13 @@ struct WordsTests {
         #expect(outlook.hasPrefix("The delivery limit of 4 will never strike") == isIdle)
     }
 
+    @Test("of several findings about one object, the worst that goes on decides")
+    func worstFinding() {
+        let vhost = BrokerObject(.vhost, "/")
+        func finding(_ limit: Int, _ severity: Problem.Severity) -> Detection {
+            LimitReached(name: "max-queues", limit: limit).detection(severity, vhost, lasted: 0)
+        }
+        let findings = [finding(1, .info), finding(2, .warning).stopped(ago: 60), finding(3, .warning)]
+        #expect(findings.worstFirst.map(\.cause.figure) == ["at most 3 queues", "at most 2 queues", "at most 1 queue"])
+    }
 }

@@ -277,3 +277,10 @@ extension Problem {
         }
     }
 }
+
+extension [Detection] {
+    /// The first detection of a key counts, so the worst come first, and then those that still go on.
+    var worstFirst: [Detection] {
+        sorted { ($0.severity, $0.stoppedFor == nil ? 1 : 0) > ($1.severity, $1.stoppedFor == nil ? 1 : 0) }
+    }
+}

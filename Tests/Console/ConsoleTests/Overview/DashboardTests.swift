@@ -78,6 +78,26 @@ struct DashboardTests {
         #expect(state.box(.confirms).count { $0.contains("waiting") } == 1)
     }
 
+    @Test("an exchange that loses a twentieth of its messages shows its bindings, and that share")
+    func partlyUnroutable() throws {
+        let state = try dashboard(200, 55) { monitor in
+            monitor.overview.value?.messageStats.dropUnroutable = Measured(720, rate: 41)
+            monitor.exchanges.value?.items.removeAll { $0.name.hasPrefix("audit") || $0.name == "orders.unroute" }
+            monitor.exchanges.value?.items[2].arguments = [:]
+            monitor.exchanges.value?.items[2].publishOut = Measured(0, rate: 779)
+        }
+        #expect(state.missing(["✖ 5% unroutable", "orders.eu"], in: .exchanges).isEmpty, "\(state.render().text)")
+    }
+
+    @Test("the probe's queues are not among the overview's")
+    func probeQueues() throws {
+        let names = ["warren.probe.x.1", "probed"]
+        let queues = names.map { Fixture.queue($0, "quorum", ready: 1, unacked: 0, rates: (30, 30, 30), consumers: 1) }
+        let state = try Fixture.console(
+            columns: 120, rows: 40, monitor: Fixture.monitor(queues: queues), panel: .overview)
+        #expect(state.missing(names, in: .queues) == ["warren.probe.x.1"])
+    }
+
     @Test("a large screen has more boxes, and no box ends in many blank rows")
     func large() throws {
         let state = try dashboard(200, 55)

@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit

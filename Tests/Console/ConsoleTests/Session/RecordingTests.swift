@@ -2,7 +2,6 @@ import Foundation
 import Testing
 import WarrenConsoleKit
 import WarrenManagementModel
-import WarrenMonitor
 import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenTerminal
@@ -11,6 +10,7 @@ import WarrenTerminal
 @testable import WarrenCluster
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
+@testable import WarrenMonitor
 @testable import WarrenRecording
 @testable import WarrenReports
 
@@ -128,7 +128,7 @@ private func watched() throws -> ConsoleState {
     @Test("the report has the events, the peaks and what was not measured")
     func report() throws {
         try record()
-        let report = try Recording(path: path).report(utcOffset: .zero)
+        let report = try Recording(path: path).report(utcOffset: .zero, hasTimeline: true)
         for part in ["| 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "messages: no probe ran."] {
             #expect(report.contains(part), "\(report)")
         }
@@ -197,6 +197,29 @@ private func watched() throws -> ConsoleState {
             try Recording(path: path).report(utcOffset: .zero, since: 600)
         }
         #expect(error?.description.hasPrefix("nothing was recorded in that time") == true)
+    }
+
+    @Test("clients that an incident has left away are no part of a later period", arguments: [65, 110])
+    func aftermath(since: Int) throws {
+        var state = try Fixture.console()
+        for time in stride(from: 65, through: 120, by: 5) {
+            var timeline = ClusterTimeline(now: Milliseconds(seconds: Double(time)), wallClock: Double(time))
+            let events = [
+                ClusterTimeline.Event(at: 70_000, kind: .nodeDown, node: "b"),
+                .init(at: 80_000, kind: .nodeUp, node: "b"),
+            ]
+            timeline.events = events.filter { $0.at <= timeline.now }
+            var monitor = state.monitor
+            monitor.time = .seconds(time)
+            monitor.overview.sampledAt = monitor.time
+            monitor.clusterLog.merge(timeline)
+            monitor.aftermath.findings = time > 95 ? ["24 clients have not reconnected."] : []
+            _ = state.update(.monitor(monitor), at: monitor.time)
+        }
+        var recorder = Recorder(writer: try RecordingWriter(path: path))
+        try recorder.save(&state, isLast: true)
+        let report = try Recording(path: path).report(utcOffset: .zero, since: since)
+        #expect(report.contains("have not reconnected") == (since == 65))
     }
 
     @Test("the user's actions are in the history of their broker, and of no other")

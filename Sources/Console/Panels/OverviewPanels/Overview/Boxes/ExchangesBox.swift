@@ -36,10 +36,10 @@ struct ExchangesBox: BoxView {
     var targets: [ObjectRef] { routes.map { .exchange($0.exchange.id) } }
     var isStale: Bool { state.monitor.exchanges.isStale }
 
-    /// The height of one exchange: its own line, and from 1 to `limit` lines for its branches.
     /// From this share of unroutable messages on, an exchange is drawn as a dead end.
     private static let maxPartialShare = 0.95
 
+    /// The height of one exchange: its own line, one for a loss, and from 1 to `limit` lines for its branches.
     private func rows(of route: Dashboard.Route, withBranches limit: Int) -> Int {
         let lossRows = unroutableShare(of: route) == nil ? 0 : 1
         return 1 + max(1, min(route.branches?.count ?? 0, limit)) + lossRows
