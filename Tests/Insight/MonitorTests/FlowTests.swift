@@ -62,8 +62,8 @@ import WarrenReports
             flow.samples[step] = QueueFlow.Sample(published: rate, delivered: rate, finished: rate, depth: 0)
         }
         var log = ClusterLog()
+        log.advance(to: 200_000, wallClock: 0)
         log.flows = [flow]
-        log.now = 200_000
         let window = FailoverWindow(until: log.now, count: 40, precision: 1_000)
         let line = FlowLine(of: flow.id, in: log, window: window, judging: 52_000...200_000)
         #expect(line.delivery == (wasBusy ? .silent(45_000) : .moving) && (line.interruption > 0) == wasBusy)
