@@ -45,6 +45,7 @@ package struct Diagnosis: Sendable {
     private var symptoms = SymptomMemory()
     private var balanceMemory = BalanceMemory()
     private var backlogWatch = BacklogWatch()
+    private var lossLedger = LossLedger()
     private var endedTraffic = EndedTraffic()
     private var changes = ChangeLog()
     private var recovery = RecoveryWatch()
@@ -78,7 +79,7 @@ package struct Diagnosis: Sendable {
         guard log.hasLooked, !identity.isInDoubt, !identity.known.nodes.isEmpty else { return nil }
         return Knowledge(
             wallClock: wallClock, cluster: identity.known, definitions: changes.settledDefinitions,
-            recovery: recovery.memory, backlogs: backlogWatch, problems: log.open,
+            recovery: recovery.memory, backlogs: backlogWatch, losses: lossLedger, problems: log.open,
             waitLimits: waitLimits.secondsByPattern)
     }
 
@@ -99,6 +100,7 @@ package struct Diagnosis: Sendable {
         if earlier.isRecent {
             recovery = RecoveryWatch(earlier.recovery, watchedUntil: earlier.cluster.seenAt)
             backlogWatch = earlier.backlogs ?? BacklogWatch()
+            lossLedger = earlier.losses ?? LossLedger()
         }
         recalledProblems = earlier.recentProblems(underLimits: waitLimits.secondsByPattern)
     }
@@ -135,7 +137,9 @@ package struct Diagnosis: Sendable {
         if facts.canApply(.messagesDisappear) { balanceMemory.update(facts) }
         changes.update(facts)
         let applicable = Self.keepingKinds(detections, facts).filter { !WaitLimitExceeded.replaces($0, facts) }
-        log.update(with: Self.withoutExplainedSymptoms(applicable, facts), changes: changes.confirmed, facts)
+        let found = Self.withoutExplainedSymptoms(applicable, facts)
+        log.update(with: found + lossLedger.detections(beside: found, facts), changes: changes.confirmed, facts)
+        lossLedger.update(from: log, facts)
         requests = DetailRequest.all(facts)
         queueUses = findsQueueUses ? facts.queueUses : [:]
         let possiblyUnusedQueues = queueUses.filter { $0.value == .awaitsHistory }.keys.sorted()

@@ -14,8 +14,9 @@ package struct Knowledge: Sendable, Codable {
     private(set) var cluster: BrokerIdentity.Contents
     private(set) var definitions: ChangeLog.Definitions
     private(set) var recovery: RecoveryMemory
-    /// Nil in files from before version 0.7.
+    /// These two are nil in files from before version 0.7.
     private(set) var backlogs: BacklogWatch?
+    private(set) var losses: LossLedger?
     @KnownElements private(set) var problems: [Problem]
     /// The limits on the age of messages with which they were found.
     let waitLimits: [String: Seconds]
@@ -46,6 +47,7 @@ package struct Knowledge: Sendable, Codable {
         knowledge.definitions.shift(by: offset)
         knowledge.recovery.shift(by: offset)
         knowledge.backlogs?.shift(by: offset)
+        knowledge.losses?.shift(by: offset)
         knowledge.problems = problems.map { $0.shifted(by: offset) }
         return knowledge
     }

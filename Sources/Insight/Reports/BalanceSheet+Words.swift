@@ -1,12 +1,8 @@
 import WarrenBasics
 package import WarrenDiagnosis
 import WarrenManagementModel
-import WarrenTopology
 
 extension BalanceSheet.Totals {
-    /// The timing of the readings leaves up to one in this many messages unaccounted for.
-    private static let publishesPerError = 100
-
     /// The time that the figures cover, such as "10m". A balance leaves out the readings that are too new to be
     /// compared, so minutes are rounded up.
     package var period: String {
@@ -21,9 +17,7 @@ extension BalanceSheet.Totals {
         var kept = ["published \(published.grouped)", "finished \(finished.grouped)", "waiting \(change)"]
         if removed > vanished { kept.append("removed on purpose \((removed &- vanished).grouped)") }
         if vanished > 0 { kept.append("vanished as in a purge \(vanished.grouped)") }
-        if unaccounted > Balance.tolerance + published / Self.publishesPerError {
-            kept.append("unaccounted for \(unaccounted.grouped)")
-        }
+        if !addsUp { kept.append("unaccounted for \(unaccounted.grouped)") }
         let remark = intended == lost ? " as intended" : " (\(intended.grouped) as intended)"
         return kept.map { ($0, false) } + [("lost \(lost.grouped)\(intended > 0 ? remark : "")", lost > 0)]
     }

@@ -25,9 +25,12 @@ extension BrokerHistory {
         let events = events(from: start, until: now, limit: Self.maxReportedEvents, on: clock)
         let lastMoment = find(.lastBefore(end))
         let lastState = lastMoment.flatMap { $0.time >= start ? $0.past.moments[$0.index].state : nil }
-        let digest = Digest(events, open: lastState.map(ProblemEvents().open) ?? [], in: start...end)
+        let stretches = stretches(in: start...end)
+        let digest = Digest(
+            events, open: lastState.map(ProblemEvents().open) ?? [], in: start...end,
+            watchedSince: stretches.map(\.times.lowerBound).min())
         var details: [String] = []
-        for stretch in stretches(in: start...end) {
+        for stretch in stretches {
             let past = stretch.read()
             guard past.moments.contains(where: { stretch.times.contains($0.state.wallTime) }) else { continue }
             let recording = Recording(of: broker, past: past, events: [])

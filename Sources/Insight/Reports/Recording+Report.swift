@@ -27,7 +27,7 @@ extension Recording {
         let end = until.map { clock.moment(showing: $0, near: middle) } ?? .infinity
         let times = start...max(start, end)
         let lastState = past.moments.last { $0.state.wallTime <= times.upperBound }?.state
-        let digest = Digest(events, open: lastState.map(ProblemEvents().open) ?? [], in: times)
+        let digest = Digest(events, open: lastState.map(ProblemEvents().open) ?? [], in: times, watchedSince: firstTime)
         return digest.report(
             titled: "Incident on \(broker)", details: [try details(utcOffset: utcOffset, times: times, digest: digest)],
             timeline: hasTimeline ? events.filter { times.contains($0.time) } : nil, on: clock,
@@ -626,7 +626,7 @@ private struct Report {
         if hasRequestedStart, clients != nil {
             gaps.append("The messages of this time alone: the counts include earlier ones.")
         }
-        gaps += unobserved.map {
+        gaps += unobserved.filter { $0.until > $0.from }.map {
             "Anything from \(clock(logged: $0.from)) to \(clock(logged: $0.until)): "
                 + "no node answered, or the console was not running."
         }

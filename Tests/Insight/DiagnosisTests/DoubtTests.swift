@@ -138,7 +138,8 @@ struct DoubtTests {
             scene.channel("shop", ["publish": 10 * time, "drop_unroutable": lost])
             scene.vhostCounts = ["drop_unroutable": lost]
         }
-        #expect(watch.raised == ["critical unroutable events"] && watch.verdict.notes.isEmpty)
+        #expect(watch.raised == ["critical unroutable events"])
+        #expect(watch.verdict.notes.isEmpty)
         #expect(watch.summary == "drops 2.0/s from shop as unroutable: about 500 messages since billing was unbound")
     }
 

@@ -12,7 +12,9 @@ struct LifeTests {
 
     /// A node that is away from 60 s to 90 s, with 376 messages in one queue before.
     private func restart(_ scene: inout Scene, persistent: Int) {
-        guard !(60..<90).contains(scene.time) else { return scene.readings = [.contact(failure: "refused")] }
+        guard !(60..<90).contains(scene.time) else {
+            return scene.readings = [.contact(failure: "refused"), .failed(.queues, reason: "refused")]
+        }
         let isBefore = scene.time < 60
         let count = isBefore ? 376 : persistent
         scene.queue("mail", ready: count, unread: isBefore ? 0 : -count, more: bytes(count, persistent: persistent))
@@ -23,10 +25,11 @@ struct LifeTests {
     @Test("transient messages that go in a restart are a warning for ten minutes", arguments: [0, 76])
     func lossInRestart(persistent: Int) throws {
         var watch = try Watch(minutes: 3) { restart(&$0, persistent: persistent) }
-        #expect(watch.alarms.contains("warning backlog-lost mail") && watch.diagnosis.log.changes.isEmpty)
+        #expect(watch.alarms.contains("warning backlog-lost mail"))
+        #expect(watch.diagnosis.log.changes.map(\.text) == [])
         #expect(watch.verdict.balance?.rows.map(\.how) == ["gone in a restart"])
         #expect(watch.verdict.balance?.totals?.lost == 376 - persistent)
-        try watch.pass(540) { restart(&$0, persistent: persistent) }
+        try watch.pass(600) { restart(&$0, persistent: persistent) }
         #expect(!watch.alarms.contains("warning backlog-lost mail") && watch.verdict.balance?.totals?.lost == 0)
     }
 
@@ -212,13 +215,59 @@ struct LifeTests {
         #expect(watch.alarms == ["warning dead-letters-lost orders"] && [totals.published, totals.lost] == [920, 190])
     }
 
+    @Test("an unroutable loss stays a warning after a restart has reset its counters", arguments: [false, true])
+    func lossBeforeRestart(isLaterRun: Bool) throws {
+        var watch = try Watch(minutes: 3) {
+            $0.consumed("orders", acked: 3 * $0.time)
+            $0.exchange("shop", to: ["orders"], in: 4 * $0.time, out: 3 * $0.time)
+            $0.vhostCounts = ["drop_unroutable": $0.time]
+            $0.start(at: -9_000)
+        }
+        if isLaterRun { watch = try Watch(after: watch, gap: 30) }
+        func restarted(_ scene: inout Scene) {
+            scene.consumed("orders")
+            scene.exchange("shop", to: ["orders"])
+            scene.vhostCounts = ["drop_unroutable": 0]
+            scene.start(at: isLaterRun ? -10 : 175)
+        }
+        try watch.pass(300, restarted)
+        #expect(watch.alarms == ["warning unroutable shop"])
+        #expect(watch.verdict.balance?.rows.map(\.count) == [170])
+        try watch.pass(360, restarted)
+        #expect(watch.alarms == [])
+    }
+
+    @Test("a batch whose new consumer empties its auto-delete queue between two readings has lost nothing")
+    func quickBatch() throws {
+        let watch = try Watch(minutes: 3) {
+            if $0.time <= 60 { $0.queue("batch", ready: 98, more: ["auto_delete": true]) }
+            if $0.time == 60 { $0.consumer("worker", of: "batch") }
+        }
+        #expect(!watch.raised.contains("warning backlog-lost batch") && watch.verdict.balance?.rows == [])
+    }
+
+    @Test("a dead-letter queue that is declared again before Warren's eyes has lost nothing")
+    func watchedNewDeadLetterQueue() throws {
+        let watch = try Watch(minutes: 7) { scene in
+            let arguments: Fields = ["x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dlq"]
+            scene.consumed("orders", arguments, acked: 2 * scene.time, rejected: 2 * scene.time)
+            let taken = 2 * (scene.time % 240)
+            scene.consumed("dlq", acked: taken, unread: -taken)
+            guard scene.time == 250 else { return }
+            let zeros = Array(repeating: 0, count: 61)
+            let past = KeptCounters(figures: ["messages": zeros, "messages_ready": zeros, "ack": zeros])
+            scene.readings = [.queue(try scene.listedQueues()[1], past: past)]
+        }
+        #expect(watch.raised == [] && watch.verdict.balance?.totals?.lost == 0)
+    }
+
     @Test("the drops of a queue that was meant to drop do not become a loss when it is deleted")
     func deletedLossyQueue() throws {
         let watch = try Watch(minutes: 6) {
             if $0.time < 180 { $0.queue("price", ["x-max-length": 1], ready: 1, unread: 2 * $0.time) }
             $0.count([.overflowed: 2 * min($0.time, 180)])
         }
-        #expect(watch.raised.isEmpty)
+        #expect(watch.raised == ["warning no-consumer price"] && watch.verdict.balance?.rows == [])
     }
 
     @Test("a new queue whose first figures are followed by older ones was not declared again")

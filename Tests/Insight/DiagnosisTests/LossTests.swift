@@ -179,8 +179,8 @@ struct LossTests {
             $0.exchange("shop", to: ["orders"], in: 100 * count, out: 90 * count)
             $0.vhostCounts = ["drop_unroutable": 10 * count]
         }
-        #expect(watch.raised == ["critical unroutable shop"] && watch.alarms == watch.raised)
-        #expect(watch.verdict.balance?.rows.map(\.count) == [40])
+        #expect(watch.raised == ["warning unroutable shop", "critical unroutable shop"])
+        #expect(watch.alarms == ["critical unroutable shop"] && watch.verdict.balance?.rows.map(\.count) == [40])
     }
 
     @Test("the drops of a queue whose dead-letter exchange does not exist are reported once")

@@ -189,7 +189,7 @@ private let consumers: [Situation] = [
         "a job is close to the consumer timeout", "warning consumer-timeout reports", saying: "about to exceed",
         minutes: 2
     ) { scene, _ in
-        scene.consumed("reports", ["x-queue-type": "quorum", "x-consumer-timeout": 100_000], unacked: 1, prefetch: 1)
+        scene.consumed("reports", ["x-queue-type": "quorum", "x-consumer-timeout": 150_000], unacked: 1, prefetch: 1)
     },
     Situation("a classic queue on 4.3 ignores the consumer timeout", "warning stuck-consumer reports", minutes: 2) {
         scene, _ in
@@ -782,9 +782,11 @@ func everyKind() {
     // Old dead letters are no alarm, and each sign of repeated work has a cause.
     // `MonitorTests` has lost followers and a stopped vhost, from recorded answers.
     // `ChangeTests` has a replaced node, `IdentityTests` two brokers, and `AgeTests` the wait limit.
+    // `LifeTests` has lost backlogs, and messages that are unaccounted for.
     #expect(
         Problem.Kind.allCases.filter { !named.contains($0.rawValue[...]) } == [
             .twoBrokers, .nodeReplaced, .followersLost, .vhostDown, .waitLimitExceeded, .oldDeadLetters, .workRepeats,
+            .backlogLost, .unaccounted,
         ])
 }
 

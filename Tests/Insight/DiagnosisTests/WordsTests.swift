@@ -28,7 +28,8 @@ struct WordsTests {
                 "browser", ["deliver_get": held], more: ["messages_unacknowledged": .integer(held)],
                 connection: Self.warren)
         }
-        #expect(watch.raised.isEmpty && watch.diagnosis.log.changes.isEmpty)
+        #expect(watch.raised.isEmpty)
+        #expect(watch.diagnosis.log.changes.map(\.text) == [])
     }
 
     @Test("a queue that only Warren has read has no consumers that could have gone")
@@ -38,7 +39,8 @@ struct WordsTests {
             $0.queue("parked", ready: 100 - moved, acked: moved)
             if $0.time == 60 { $0.consumer("warren.move", of: "parked", acked: moved) }
         }
-        #expect(watch.raised.isEmpty && watch.verdict.notes.map(\.problem.summary) == ["no consumer: 80 ready"])
+        #expect(watch.raised.isEmpty)
+        #expect(watch.verdict.notes.map(\.problem.cause.summary) == ["no consumer: 80 ready"])
     }
 
     @Test("a small unroutable loss that shows in its exchange only now and then stays one problem")

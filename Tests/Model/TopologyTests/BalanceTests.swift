@@ -114,7 +114,7 @@ struct BalanceTests {
     func purges() throws {
         let refilled = history { (entered: 2 * $0, left: 0, held: 2 * ($0 % 150)) }
         let purged = try balance(refilled)
-        #expect(purged.loss == nil && purged.falls.map(\.count) == [1_200])
+        #expect(purged.loss == nil && purged.falls.map(\.count) == [300, 300, 300, 300])
         let bursts = history { (entered: 100 * ($0 / 150 + 1), left: 0, held: $0 % 150 < 70 ? 100 : 0) }
         #expect(try balance(bursts).loss == nil)
         #expect(try balance(ttl: 60, bursts).loss != nil)

@@ -60,6 +60,12 @@ struct BacklogWatch: Sendable, Codable {
     /// Whether a queue has gone with a backlog, and the next readings will say why.
     func isJudging(_ id: QueueID) -> Bool { stocks[id]?.changedAt != nil }
 
+    /// Whether a queue has been unavailable with its backlog, or has lost that in a restart since some time.
+    func suspectsRestart(of id: QueueID, since time: Seconds) -> Bool {
+        stocks[id]?.unavailableAt != nil
+            || vanished.contains { $0.queue == id && $0.cause == .restart && $0.at >= time }
+    }
+
     /// Whether Warren has purged or deleted a queue at about the time at which its messages went.
     func hasWarrenEmptied(_ id: QueueID, during time: ClosedRange<Seconds>, _ facts: Facts) -> Bool {
         let margin = facts.periods.recent
@@ -148,9 +154,9 @@ struct BacklogWatch: Sendable, Codable {
     }
 
     private mutating func add(
-        _ count: Int?, _ cause: VanishedBacklog.Cause, _ stock: Stock, of id: QueueID, at time: Seconds
+        _ count: Int?, _ cause: VanishedBacklog.Cause?, _ stock: Stock, of id: QueueID, at time: Seconds
     ) {
-        guard let count else { return }
+        guard let count, let cause else { return }
         let intendedAt = stock.isDisposable ? stock.exchange : nil
         vanished.append(VanishedBacklog(queue: id, count: count, at: time, cause: cause, intendedAt: intendedAt))
     }
@@ -174,7 +180,7 @@ struct BacklogWatch: Sendable, Codable {
 
 extension Facts {
     /// Whether the queues of a vhost would be listed if they existed.
-    fileprivate func showsVhost(_ name: String) -> Bool {
+    func showsVhost(_ name: String) -> Bool {
         guard has(.vhosts) else { return true }
         return observed.vhosts[name.exact].map { !$0.info.isClosed && $0.info.stoppedOn.isEmpty } == true
     }

@@ -7,6 +7,9 @@ import WarrenTopology
 package struct BalanceSheet: Hashable, Sendable, Codable {
     /// The sum for one vhost, or for all. The arithmetic wraps, because a recording can have any numbers.
     package struct Totals: Hashable, Sendable, Codable {
+        /// The timing of the readings leaves up to one in this many messages unaccounted for.
+        private static let publishesPerError = 100
+
         package var published = 0
         /// Acknowledged, or delivered with automatic acks.
         package var finished = 0
@@ -24,6 +27,8 @@ package struct BalanceSheet: Hashable, Sendable, Codable {
         package var waiting: Int { growth ?? rest }
         /// What the other figures leave of `published`: differences that prove no loss, and the timing of the readings.
         package var unaccounted: Int { rest &- waiting }
+        /// Whether the timing of the readings explains all that is ``unaccounted``.
+        package var addsUp: Bool { unaccounted <= Balance.tolerance + published / Self.publishesPerError }
         /// The part of `removed` that neither Warren nor a setting of the queue is known to have caused.
         package var vanished: Int { removedByOthers ?? 0 }
         /// The part of `lost` that raises no alarm.

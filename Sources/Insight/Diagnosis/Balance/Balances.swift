@@ -49,9 +49,18 @@ struct Balances {
         let current = Set(losses.flatMap(\.members))
         let doubted = Set(unaccounted.flatMap(\.members))
         let earlier = facts.balanceMemory.losses.filter { !current.contains($0.queue) }
-        let retained = earlier.compactMap { doubted.contains($0.queue) ? $0.stopped(facts) : $0.retained(facts) }
+        let retained = earlier.compactMap { loss in
+            let stands = doubted.contains(loss.queue) || !isRefuted(loss)
+            return loss.interrupted(facts) ?? (stands ? loss.stopped(facts) : nil)
+        }
         unaccounted.removeAll { doubt in retained.contains { doubt.members.contains($0.queue) } }
         losses += retained
+    }
+
+    /// Whether the sum of its queues has since accounted for most of the messages.
+    private func isRefuted(_ loss: QueueLoss) -> Bool {
+        guard let entry = entries.first(where: { $0.queues.contains(loss.queue) }) else { return false }
+        return 2 * (entry.balance.missing - entry.dropped - entry.passedOn) < loss.count
     }
 
     /// The numbers of queues whose sum cannot be made, including those that were not read.
@@ -183,7 +192,9 @@ extension QueueFacts {
 
     /// The time from which the queue's figures can be compared with each other.
     var countedSince: Seconds {
-        max(history.end - countedFor, facts.now - facts.stableFor + facts.lag, configuredSince)
+        max(
+            history.end - countedFor, facts.now - facts.stableFor + facts.lag, configuredSince,
+            record.renewedAt ?? -.infinity)
     }
 
     /// When its settings or the targets of its dead letters were last seen to change.

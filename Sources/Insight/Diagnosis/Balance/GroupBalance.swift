@@ -46,7 +46,8 @@ struct GroupBalance {
                 continue
             }
             let samples = member.samples { (recountsDeadLetters ? 0 : $0.published, $0.settled, $0.stored) }
-            if let firstSign = samples.firstSignOfLife { since = max(since, min(firstSign, member.record.firstSeen)) }
+            let lifeStart = member.wasSeenToBegin ? member.record.firstSeen : samples.firstSignOfLife ?? -.infinity
+            since = max(since, min(lifeStart, member.record.firstSeen))
             histories.append(samples)
         }
         return Balance(
@@ -129,6 +130,10 @@ extension Facts {
 }
 
 extension QueueFacts {
+    fileprivate var wasSeenToBegin: Bool {
+        !facts.observed.isScreened && record.firstSeen != facts.observed.queues.firstListedAt
+    }
+
     fileprivate func dropsOnPurpose(for reason: QueueLoss.Reason) -> Bool {
         if reason.isRejection, !keepsLatestValue { return false }
         return isMeantToDrop

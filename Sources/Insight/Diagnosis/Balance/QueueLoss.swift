@@ -66,7 +66,7 @@ struct QueueLoss: Sendable {
 
     /// The same loss as a thing of the past, if it is recent and no balance can show it any more: its queues have ended,
     /// have other settings or routes, or their counters have begun anew.
-    func retained(_ facts: Facts) -> QueueLoss? {
+    func interrupted(_ facts: Facts) -> QueueLoss? {
         let isInterrupted = members.contains { id in
             guard let queue = facts.queue(id), queue.departures != nil else { return true }
             return max(queue.countedSince, queue.history.start) > course.start + facts.lag
@@ -155,7 +155,6 @@ extension Facts {
     func continues(_ loss: Loss) -> Bool {
         loss.continues(minPause: loss.duration < patience ? periods.trend : periods.recent)
     }
-
 }
 
 extension Timeline<Int> {

@@ -15,8 +15,8 @@ struct Stock: Sendable, Codable {
     /// The highest recent rates at which its messages were finished, and at which it got shorter.
     private let takeRate, fallRate: Double
     let node: String?
-    /// What it means if the queue is gone.
-    let end: VanishedBacklog.Cause
+    /// What it means if the queue is gone; nil if its messages may well have been finished.
+    let end: VanishedBacklog.Cause?
     /// Whether its application is taken not to need the messages once it has left.
     let isDisposable: Bool
     /// The exchange that feeds it.
@@ -78,8 +78,9 @@ struct Stock: Sendable, Codable {
     /// figures of a new queue of the same name.
     func lossAtEnd(successor: StatsSample?, unseenFor seconds: Seconds, _ facts: Facts) -> Int? {
         let kept = successor.map { survivors(in: $0, isCountedAnew: true) } ?? 0
-        // The publishers may have stopped first, so that every ack has made the queue shorter.
-        return lossOf(count - kept, seconds, takenAt: takeRate, facts)
+        // The publishers may have stopped first, so that every ack has made the queue shorter. But only a queue that
+        // nobody uses expires.
+        return lossOf(count - kept, seconds, takenAt: end == .queueExpiry ? 0 : takeRate, facts)
     }
 
     /// How many of the messages are still held, or were finished since.
@@ -112,12 +113,15 @@ extension QueueFacts {
     var isMeantToDrop: Bool { role == .buffer || keepsLatestValue }
 
     /// Why the queue would be gone, if it were at the next reading.
-    fileprivate var likelyEnd: VanishedBacklog.Cause {
+    fileprivate var likelyEnd: VanishedBacklog.Cause? {
         // A consumer may acknowledge all that it holds just before it leaves, and one that has yet to come may take all.
         let hasWaitingMessages = latest.ready > Balance.tolerance || settled.change(over: facts.periods.recent) > 0
         if record.isExclusive, hasWaitingMessages { return .ownerLeft }
-        if record.isAutoDelete, hasConsumers, hasWaitingMessages { return .lastConsumerLeft }
-        return isDueToExpire ? .queueExpiry : .deletion
+        if isDueToExpire { return .queueExpiry }
+        guard record.isAutoDelete else { return .deletion }
+        // The counters take a while to show how fast a new consumer works.
+        let isPaceKnown = record.consumerCounts.duration { $0 > 0 } >= 2 * facts.lag
+        return hasConsumers && hasWaitingMessages && isPaceKnown ? .lastConsumerLeft : nil
     }
 
     private var isDueToExpire: Bool {

@@ -297,7 +297,9 @@ final class QueueFacts: QueueUsage {
     var channelsOpenSince: Seconds {
         guard facts.observed.traits.has(.missesAcksOfClosedChannels) else { return -.infinity }
         let counts = record.consumerCounts
-        let lastLeftAt = counts.notFallenFor < counts.span ? counts.end - counts.notFallenFor : -.infinity
+        // A quorum queue counts a client as a consumer while it holds a message from `basic.get`.
+        let hasConsumerLeft = counts.notFallenFor < counts.span && (record.hadApplication || !isOnlyPolled)
+        let lastLeftAt = hasConsumerLeft ? counts.end - counts.notFallenFor : -.infinity
         let areChannelsKnown = facts.has(.channels) && facts.observed.seesAllClients
         if !areChannelsKnown, hasConsumers || isOnlyPolled { return lastLeftAt }
         let channels = facts.channels(in: id.vhost).filter {

@@ -47,6 +47,9 @@ struct QueueRecord: Sendable {
     /// Since when the broker has refused to show this queue alone; nil if it has not.
     private(set) var refusedSince: Seconds?
 
+    /// When its counters were last seen to begin anew.
+    private(set) var renewedAt: Seconds?
+
     private(set) var consumerCounts = Timeline<Int>()
     var consumerCount: Int? { consumerCounts.last }
     /// The queue's consumers; nil until they have been read.
@@ -137,6 +140,7 @@ struct QueueRecord: Sendable {
         owner = queue.owner?.name ?? owner
         if var sample = StatsSample(queue) {
             separateScheduled(in: &sample)
+            if history.startsOver(with: sample) { renewedAt = now }
             history.record(sample, at: now)
             occupancy.append(sample.total > 0, at: now)
         }

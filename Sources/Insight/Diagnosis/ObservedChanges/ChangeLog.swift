@@ -375,7 +375,7 @@ struct ChangeLog: Sendable {
             let old = counts.rows.dropLast().last { $0.until - $0.time >= minTime } ?? counts.rows[0]
             // A new queue gets its first consumers a moment after it is declared.
             let isStarting = old.value == 0 && counts.changedAt - record.firstSeen < minTime
-            guard old.value != new, !isStarting else { continue }
+            guard old.value != new, !isStarting, record.ownUse == nil || record.hadApplication else { continue }
             let text = "consumers \(old.value.grouped) → \(new.grouped)"
             let key = [id.vhost, id.name, new > old.value ? "up" : "down"]
             let earlier = routines[key]
@@ -443,7 +443,9 @@ extension QueueFacts {
     private static let routineTTL = 3_600_000
 
     /// What goes in a restart is a loss, and no purge.
-    fileprivate func hasRestarted(since time: Seconds) -> Bool { nodeUptime.map { facts.now - $0 > time } == true }
+    fileprivate func hasRestarted(since time: Seconds) -> Bool {
+        nodeUptime.map { facts.now - $0 > time } == true || facts.backlogWatch.suspectsRestart(of: id, since: time)
+    }
 
     fileprivate var keepsUndeliveredMessages: Bool {
         record.type != .stream && [.work, .deadLetters].contains(role) && rules.messageTTL ?? .max > Self.routineTTL

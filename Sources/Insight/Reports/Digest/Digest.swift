@@ -44,11 +44,16 @@ package struct Digest: Sendable {
     /// When the period begins; nil without any event.
     let start: Double?
 
-    /// - Parameter open: An event for each problem that is open at the end of `period`.
-    init(_ events: [LoggedEvent], open: [LoggedEvent], in period: ClosedRange<Double> = -.infinity ... .infinity) {
-        let events = events.filter { $0.time <= period.upperBound }.sorted { $0.time < $1.time }
+    /// - Parameters:
+    ///   - open: An event for each problem that is open at the end of `period`.
+    ///   - watchedSince: The first time at which the broker was observed, which may be long before the first event.
+    init(
+        _ events: [LoggedEvent], open: [LoggedEvent], in period: ClosedRange<Double> = -.infinity ... .infinity,
+        watchedSince: Double? = nil
+    ) {
+        let events = events.filter { $0.time <= period.upperBound }.sorted { $0.time < $1.time }.map(\.withTopic)
         let recent = events.filter { $0.topic?.until ?? $0.time >= period.lowerBound }
-        start = events.first.map { max($0.time, period.lowerBound) }
+        start = [events.first?.time, watchedSince].compactMap { $0 }.min().map { max($0, period.lowerBound) }
         omission = recent.last { $0.topic?.scope == .omission }?.text
         unwatchedTime = recent.compactMap(\.topic).filter { $0.scope == .gap }.reduce(0) {
             $0 + min($1.until ?? $1.since, period.upperBound) - max($1.since, period.lowerBound)

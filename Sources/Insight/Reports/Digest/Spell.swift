@@ -41,7 +41,7 @@ struct Spell {
     static func all(in events: [LoggedEvent], open: [LoggedEvent]) -> [Spell] {
         var spells: [String: [Spell]] = [:]
         for (index, event) in (events + open).enumerated() {
-            guard let topic = event.topicOrGuess, topic.scope != .change, topic.scope != .omission else { continue }
+            guard let topic = event.topic, topic.scope != .change, topic.scope != .omission else { continue }
             guard topic.scope != .gap else {
                 spells = spells.mapValues { $0.map { $0.unwatched(from: topic.since) } }
                 continue
@@ -99,9 +99,17 @@ struct Spell {
 }
 
 extension LoggedEvent {
-    /// Its topic. Events from before version 0.7 have none, and are paired by their subjects.
-    fileprivate var topicOrGuess: Topic? {
-        if let topic { return topic }
+    /// Events from before version 0.7 have no topic, and are paired by their subjects.
+    var withTopic: LoggedEvent {
+        var event = self
+        event.topic = topic ?? guessedTopic
+        return event
+    }
+
+    private var guessedTopic: Topic? {
+        if kind == .change, level == .warning {
+            return Topic(.change, key: "removal", headline: "Something was removed", since: time, until: time)
+        }
         let isOfProblem = (kind == .problem || kind == .alarm) && level != .plain
         let isOfNode = kind == .node && (level == .critical || level == .good)
         guard isOfProblem || isOfNode else { return nil }

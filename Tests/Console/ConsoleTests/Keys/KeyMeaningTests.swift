@@ -35,6 +35,7 @@ enum KeyMeanings {
         ("E", "write the listed rows to a file", ["export", "save-messages"]),
         ("A", "apply all rows", ["import-definitions", "restore-all", "run-all-drills"]),
         ("D", "go to a drill, or run it on a throw-away cluster", ["show-drill", "run-drill"]),
+        ("t", "choose how much of the past is shown", ["span", "switch-events"]),
         ("Z", "group the rows", ["fold", "tree", "group-by"]),
         (.function(5), "group the rows", ["fold", "tree", "group-by"]),
         (" ", "mark or unmark the row", ["mark", "mark-message", "watch"]),

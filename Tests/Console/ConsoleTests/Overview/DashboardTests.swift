@@ -95,7 +95,7 @@ struct DashboardTests {
         let queues = names.map { Fixture.queue($0, "quorum", ready: 1, unacked: 0, rates: (30, 30, 30), consumers: 1) }
         let state = try Fixture.console(
             columns: 120, rows: 40, monitor: Fixture.monitor(queues: queues), panel: .overview)
-        #expect(state.missing(names, in: .queues) == ["warren.probe.x.1"])
+        #expect(names.filter(state.box(.queues).joined().contains) == ["probed"])
     }
 
     @Test("a large screen has more boxes, and no box ends in many blank rows")

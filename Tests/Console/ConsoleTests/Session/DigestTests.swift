@@ -163,7 +163,7 @@ struct DigestTests {
         "a watcher of one vhost has no events of another, and one of all names the vhost",
         arguments: [nil, "/", "other"])
     func vhosts(vhost: String?) {
-        var state = Fixture.monitor()
+        var state = Fixture.monitor().examined
         state.vhosts.value = [VhostInfo(name: "/"), VhostInfo(name: "other")]
         var history = EventHistory(vhost: vhost)
         history.observe(state)

@@ -68,7 +68,7 @@ import WarrenTerminal
     func reportInGap() throws {
         watch(0...10)
         let report = try history().report(on: LocalClock(offset: .zero), since: 3_600, until: nil, now: start + 7_200)
-        #expect(report.contains("not watched for 60m, until 02:00:00"))
+        #expect(report.contains("Since 01:00: no problem was seen. Not watched for 60m."))
     }
 
     @Test("a report over several recordings has an outage once, and its summary has what was removed")
@@ -90,7 +90,9 @@ import WarrenTerminal
         files.close()
         let report = try history().report(on: LocalClock(offset: .zero), since: nil, until: nil, now: start + 2_000)
         #expect(report.ranges(of: "Anything from 00:01:40").count == 1)
-        #expect(report.contains("- At 00:08:20.0, mail: queue deleted."))
+        #expect(
+            report.contains("Since 00:00: ")
+                && report.contains("| 00:08 | Something was removed | mail | queue deleted |"))
     }
 
     @Test("a console that has slept lists the gap, and leaves it to the history to find it again")

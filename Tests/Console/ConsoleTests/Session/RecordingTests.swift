@@ -129,7 +129,7 @@ private func watched() throws -> ConsoleState {
     func report() throws {
         try record()
         let report = try Recording(path: path).report(utcOffset: .zero, hasTimeline: true)
-        for part in ["| 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "messages: no probe ran."] {
+        for part in [" 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "messages: no probe ran."] {
             #expect(report.contains(part), "\(report)")
         }
     }
@@ -178,9 +178,11 @@ private func watched() throws -> ConsoleState {
         try recorder.save(&state, isLast: true)
         let report = try Recording(path: path).report(utcOffset: .zero)
         #expect(
-            report.split(separator: "\n")[1...3] == [
+            report.split(separator: "\n")[1...7] == [
+                "Since 00:01: 1 problem, which goes on. Watched throughout.",
+                "|  | When | What | Where | Worst figure |", "| --- | --- | --- | --- | --- |",
+                "| ✖ | 00:01–end | Node was down | rabbit@mq-2 | to the end |", "## From 01-01 00:01:05",
                 "- rabbit@mq-2 was down from before 00:01:05.0 for over 10 s, later down for over 10 s, to the end. For 15.0 s, nothing was observed.",
-                "- At the end: rabbit@mq-2: down.",
                 "- RabbitMQ 3.10.8 was watched on 1970-01-01 from 00:01:05.0 to 00:01:40.0 UTC.",
             ])
         #expect(

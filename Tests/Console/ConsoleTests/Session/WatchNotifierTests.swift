@@ -57,7 +57,7 @@ struct WatchNotifierTests {
 
     @Test("a notice names the vhost if the broker has several")
     func vhost() {
-        let calls = Verdict(Fixture.monitor().problems).alarms.map { Bell.Call(context: nil, line: $0) }
+        let calls = Verdict(Fixture.monitor().examined.problems).alarms.map { Bell.Call(context: nil, line: $0) }
         for hasSeveral in [true, false] {
             let lines = Notice(calls, on: "production", hasSeveralVhosts: hasSeveral)?.lines ?? []
             #expect(lines.contains { $0.hasPrefix("production: payments in /: ") } == hasSeveral)

@@ -20,5 +20,8 @@ struct CounterRise {
         // A single burst may have come before its exchange or binding, as when an application starts.
         continues = course.count > 2 * tolerated && course.duration >= facts.patience && facts.continues(course)
         sinceLastGrowth = course.pause
+        // The next readings will tell whether a loss that has only just begun goes on.
+        let isUndecided = course.duration < facts.periods.recent && course.pause < facts.periods.recent
+        if isUndecided { return nil }
     }
 }

@@ -1,0 +1,78 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+/// A reported loss whose counters have ended with their node or their queue, so that no rule can find it again.
+struct PastLoss: Cause, LossOutsideBalances, Codable {
+    fileprivate let key: Problem.Key
+    let lostCount: Int
+    let how: String
+    fileprivate var beganAt, stoppedAt: Seconds
+    /// The seconds since it stopped.
+    fileprivate var age: Seconds = 0
+
+    var summary: String { lostCount.asPastLoss(how, ago: age) }
+    var figure: String { "\(lostCount.brief) lost earlier" }
+    var evidence: [String] { ["Warren saw the loss before its node restarted, or before its queue was deleted."] }
+    var remedies: [Remedy] { [Remedy("Have the publishers send the messages again, if they can.")] }
+}
+
+/// Keeps each reported loss for its ten minutes, also for a later run.
+struct LossLedger: Sendable, Codable {
+    @KnownElements private var losses: [PastLoss] = []
+
+    mutating func shift(by offset: Seconds) {
+        for index in losses.indices {
+            losses[index].beganAt += offset
+            losses[index].stoppedAt += offset
+        }
+    }
+
+    /// Notes the losses that the rules have just found.
+    mutating func update(from log: ProblemLog, _ facts: Facts) {
+        let rows = Dictionary(grouping: log.balance?.rows ?? [], by: \.place)
+        let found = log.open.compactMap { problem -> PastLoss? in
+            // ``BacklogWatch`` remembers the lost backlogs.
+            guard problem.kind.losesMessages, problem.kind != .backlogLost, problem.severity > .info,
+                problem.seenAt == facts.now, let row = rows[problem.subject]?.first
+            else { return nil }
+            return PastLoss(
+                key: problem.key, lostCount: row.count, how: row.how, beganAt: problem.begin,
+                stoppedAt: problem.stoppedAt ?? facts.now)
+        }
+        let recent = losses.filter { (0..<Balance.span).contains(facts.now - $0.stoppedAt) }
+        losses = (found + recent).uniqued(on: \.key.subject)
+    }
+
+    /// A detection for each loss that nothing on the broker shows any more. `found` are those of the rules.
+    func detections(beside found: [Detection], _ facts: Facts) -> [Detection] {
+        guard !losses.isEmpty, facts.observed.identity.successor == nil, !facts.observed.identity.isInDoubt else {
+            return []
+        }
+        let losing = Set(found.filter { $0.key.kind.losesMessages && $0.key.kind != .backlogLost }.map(\.key.subject))
+        return losses.filter { !losing.contains($0.key.subject) && hasLostCounters($0, facts) }.map { entry in
+            var loss = entry
+            loss.age = facts.now - entry.stoppedAt
+            let detection = Detection(
+                key: loss.key, severity: .warning, objects: [loss.key.subject], cause: loss,
+                lasted: facts.now - loss.beganAt, chart: nil)
+            return detection.stopped(ago: loss.age)
+        }
+    }
+
+    private func hasLostCounters(_ loss: PastLoss, _ facts: Facts) -> Bool {
+        let subject = loss.key.subject
+        guard facts.now - loss.stoppedAt < Balance.span, facts.showsVhost(of: subject) else { return false }
+        let hasRestarted = facts.observed.resources.values.contains {
+            $0.lifetime.map { $0.lowerBound > loss.beganAt } == true
+        }
+        let isDeleted = subject.type == .queue && facts.has(.queues) && facts.observed.queues[subject.id] == nil
+        return hasRestarted || isDeleted
+    }
+}
+
+extension Facts {
+    fileprivate func showsVhost(of subject: BrokerObject) -> Bool {
+        subject == .broker || showsVhost(subject.vhostName)
+    }
+}
