@@ -30,7 +30,7 @@ struct LifeTests {
         #expect(watch.verdict.balance?.rows.map(\.how) == ["gone in a restart"])
         #expect(watch.verdict.balance?.totals?.lost == 376 - persistent)
         try watch.pass(600) { restart(&$0, persistent: persistent) }
-        #expect(!watch.alarms.contains("warning backlog-lost mail") && watch.verdict.balance?.totals?.lost == 0)
+        #expect(!watch.alarms.contains("warning backlog-lost mail") && watch.verdict.balance?.rows == [])
     }
 
     @Test("persistent messages that are taken just after a restart, without a count, are not lost")
@@ -225,8 +225,9 @@ struct LifeTests {
         }
         if isLaterRun { watch = try Watch(after: watch, gap: 30) }
         func restarted(_ scene: inout Scene) {
-            scene.consumed("orders")
-            scene.exchange("shop", to: ["orders"])
+            let count = 3 * (scene.time - (isLaterRun ? 0 : 180))
+            scene.consumed("orders", acked: count)
+            scene.exchange("shop", to: ["orders"], in: count, out: count)
             scene.vhostCounts = ["drop_unroutable": 0]
             scene.start(at: isLaterRun ? -10 : 175)
         }

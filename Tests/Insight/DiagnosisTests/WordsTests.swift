@@ -36,8 +36,8 @@ struct WordsTests {
     func moving() throws {
         let watch = try Watch(minutes: 6) {
             let moved = min(max(0, $0.time - 50), 20)
-            $0.queue("parked", ready: 100 - moved, acked: moved)
-            if $0.time == 60 { $0.consumer("warren.move", of: "parked", acked: moved) }
+            $0.queue("jobs", ready: 100 - moved, acked: moved)
+            if $0.time == 60 { $0.consumer("warren.move", of: "jobs", acked: moved) }
         }
         #expect(watch.raised.isEmpty)
         #expect(watch.verdict.notes.map(\.problem.cause.summary) == ["no consumer: 80 ready"])

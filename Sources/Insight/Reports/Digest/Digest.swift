@@ -83,13 +83,15 @@ package struct Digest: Sendable {
     /// The spells of each problem. One that only accompanied its cause is left out, unless it lost messages.
     private static func problems(in spells: [Spell]) -> [[Spell]] {
         let byKey = Dictionary(grouping: spells, by: \.topic.key)
-        let ownSpells = spells.filter { spell in
-            guard spell.topic.scope == .problem else { return false }
-            guard spell.lost == 0, let cause = spell.cause, cause != spell.topic.key else { return true }
-            return !byKey[cause, default: []].contains {
+        func accompaniesCause(_ spell: Spell) -> Bool {
+            // The diagnosis does not find the cause of an effect each time that it comes back.
+            let alike = byKey[spell.topic.key, default: []].filter { $0.topic.headline == spell.topic.headline }
+            let causes = Set(alike.compactMap(\.cause)).subtracting([spell.topic.key])
+            return causes.flatMap { byKey[$0] ?? [] }.contains {
                 $0.start <= spell.lastTime && spell.lastTime <= $0.lastTime + effectDelay
             }
         }
+        let ownSpells = spells.filter { $0.topic.scope == .problem && ($0.lost > 0 || !accompaniesCause($0)) }
         return ownSpells.grouped(by: \.topic.key)
     }
 

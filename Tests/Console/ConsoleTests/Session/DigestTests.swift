@@ -90,6 +90,7 @@ struct DigestTests {
         night.add(.problem, "orders.dlq", "Dead letters are arriving", from: 630, to: 750) {
             $0.cause = "problem orders"
         }
+        night.add(.problem, "orders.dlq", "Dead letters are arriving", from: 1_230, to: 1_300)
         #expect(
             night.lines().dropFirst() == [
                 "▲ | 00:01–00:22 | Nothing is consuming | orders in shop | 900 waiting; 3 times"
