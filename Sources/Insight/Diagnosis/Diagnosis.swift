@@ -138,7 +138,8 @@ package struct Diagnosis: Sendable {
         changes.update(facts)
         let applicable = Self.keepingKinds(detections, facts).filter { !WaitLimitExceeded.replaces($0, facts) }
         let found = Self.withoutExplainedSymptoms(applicable, facts)
-        log.update(with: found + lossLedger.detections(beside: found, facts), changes: changes.confirmed, facts)
+        let pastLosses = lossLedger.detections(beside: found, facts)
+        log.update(with: (found + pastLosses).worstFirst, changes: changes.confirmed, facts)
         lossLedger.update(from: log, facts)
         requests = DetailRequest.all(facts)
         queueUses = findsQueueUses ? facts.queueUses : [:]

@@ -37,7 +37,7 @@ extension BrokerHistory {
             details.append(try recording.details(utcOffset: clock.offset, times: stretch.times, digest: digest))
         }
         let timeline = events.filter { (start...end).contains($0.time) }
-        if !details.isEmpty || !timeline.isEmpty {
+        if !stretches.isEmpty || !timeline.isEmpty {
             return digest.report(
                 titled: "History of \(broker)", details: details, timeline: hasTimeline ? timeline : nil, on: clock,
                 end: end)

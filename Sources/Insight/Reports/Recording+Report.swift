@@ -212,8 +212,7 @@ private struct Report {
     private func affectedQueuesSentence(_ queues: [QueueOutage]) -> String? {
         let reported = digest.failedQueues.filter { $0.time.overlaps(requestedTimes) }.map(\.name)
         let names = (queues.map(\.name) + reported).distinctNames
-        guard !names.isEmpty else { return log.queues.isEmpty ? nil : "No queue was seen to fail." }
-        return "\(names.listed) \(names.count == 1 ? "was" : "were") affected."
+        return names.isEmpty ? nil : "\(names.listed) \(names.count == 1 ? "was" : "were") affected."
     }
 
     private var splitBrainSentence: String? {

@@ -53,7 +53,12 @@ struct DemoTourTests {
         try await terminal.wait(for: "the shop's own count") { screen in
             screen.contains { $0.contains("demo lost 0") }
         }
-        try await terminal.wait(for: "a healthy shop") { !$0[0].contains("▲") && !$0[0].contains("✖") }
+        // The messages that were unroutable stay a warning for ten minutes.
+        try terminal.press("1")
+        try await terminal.wait(for: "a shop whose only problem is the loss that has stopped") { screen in
+            screen[0].contains("▲ 1 warning") && !screen[0].contains("✖")
+                && screen.contains { $0.contains("Messages were lost") && $0.contains("activity") }
+        }
         // The queues that had a problem keep no message waiting.
         try terminal.press("2")
         try terminal.type("/ready<50")

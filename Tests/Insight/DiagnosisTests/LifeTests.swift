@@ -1,3 +1,4 @@
+import Foundation
 import Testing
 import WarrenBasics
 import WarrenManagementModel
@@ -236,6 +237,35 @@ struct LifeTests {
         #expect(watch.verdict.balance?.rows.map(\.count) == [170])
         try watch.pass(360, restarted)
         #expect(watch.alarms == [])
+    }
+
+    @Test("a new queue that is deleted long before it would expire has lost nothing")
+    func deletedBeforeExpiry() throws {
+        let watch = try Watch(minutes: 4) {
+            $0.consumed("orders", acked: $0.time)
+            if (60..<120).contains($0.time) { $0.queue("batch", ["x-expires": 1_500_000], ready: 500) }
+        }
+        #expect(!watch.raised.contains("warning backlog-lost batch") && watch.verdict.balance?.totals?.lost == 0)
+    }
+
+    @Test("the messages that a new queue has before its first reading are counted, and are lost when they expire")
+    func burstBeforeFirstReading() throws {
+        let watch = try Watch(minutes: 5) {
+            let gone = $0.time < 100 ? 0 : 300
+            if $0.time >= 60 { $0.queue("codes", ["x-message-ttl": 40_000], ready: 300 - gone, unread: gone) }
+        }
+        let totals = try #require(watch.verdict.balance?.totals)
+        #expect([totals.published, totals.waiting, totals.lost] == [300, 0, 300])
+    }
+
+    @Test("a damaged backlog in the file of an earlier run is left out")
+    func damagedKnowledge() throws {
+        let watcher = try Watch(minutes: 3) { restart(&$0, persistent: 0) }
+        let saved = String(decoding: try JSONEncoder().encode(try #require(watcher.diagnosis.knowledge)), as: UTF8.self)
+        let damaged = saved.replacing(#""count":376"#, with: #""count":\#(Int.max)"#)
+        let knowledge = try JSONDecoder().decode(Knowledge.self, from: Data(damaged.utf8))
+        #expect(knowledge.backlogs?.vanished.map(\.count) == [.max])
+        #expect(knowledge.shifted(toRunFrom: 200)?.backlogs?.vanished.isEmpty == true)
     }
 
     @Test("a batch whose new consumer empties its auto-delete queue between two readings has lost nothing")

@@ -51,7 +51,10 @@ struct BacklogWatch: Sendable, Codable {
         return watch
     }
 
+    /// Moves what an earlier run has saved to the clock of this one, and leaves out what is damaged.
     mutating func shift(by offset: Seconds) {
+        stocks = stocks.filter(\.value.isPlausible)
+        vanished.removeAll { !(0...QueueCounts.maxCount).contains($0.count) }
         for index in vanished.indices { vanished[index].at += offset }
         for index in stocks.values.indices { stocks.values[index].shift(by: offset) }
         ownRemovals = ownRemovals.mapValues { $0 + offset }

@@ -214,11 +214,19 @@ extension QueueFacts {
     }
 
     func samples(_ figures: Balances.Figures) -> [Balance.Sample] {
-        history.rows.map { row in
+        let seen = history.rows.map { row in
             let (entered, left, held) = figures(row.value)
             return Balance.Sample(from: row.time, until: row.until, entered: entered, left: left, held: held)
         }
+        guard wasSeenToBegin, record.beginsWithItsLife(facts), !seen.isEmpty else { return seen }
+        // Its first messages may have come before its first figures.
+        let emptyUntil = record.firstSeen - facts.lag
+        let emptyFrom = emptyUntil - 2 * Seconds(KeptCounters.step)
+        return [Balance.Sample(from: emptyFrom, until: emptyUntil, entered: 0, left: 0, held: 0)] + seen
     }
+
+    /// Whether it was declared while Warren was watching.
+    var wasSeenToBegin: Bool { !facts.observed.isScreened && record.firstSeen != facts.observed.queues.firstListedAt }
 
     /// False for a queue of a large broker that was last read long ago.
     fileprivate var hasRecentFigures: Bool { facts.now - history.end < Balance.span }
@@ -236,5 +244,12 @@ extension QueueFacts {
         guard facts.observed.keepsSamples else { return false }
         let isBehind = history.end < end - facts.comparableTime && record.askedAt ?? -.infinity < end
         return isBehind || (!record.hasPast && history.span < facts.periods.history)
+    }
+}
+
+extension QueueRecord {
+    /// Whether its history begins when it was first listed, or with the first figures that the broker had of it.
+    func beginsWithItsLife(_ facts: Facts) -> Bool {
+        renewedAt == nil && (0...facts.periods.recent).contains(history.start - firstSeen)
     }
 }

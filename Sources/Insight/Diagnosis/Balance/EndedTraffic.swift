@@ -36,8 +36,8 @@ struct EndedTraffic: Sendable {
         let history = life.record.history
         // Nothing says where the messages of a queue without counted publishes came from.
         guard let first = history.rows.first?.value, let last = history.last, last.published > 0 else { return }
-        let firstSeen = life.record.firstSeen
-        let wasSeenToBegin = firstSeen != facts.observed.queues.firstListedAt && history.start - firstSeen <= facts.lag
+        let isNew = life.record.firstSeen != facts.observed.queues.firstListedAt
+        let wasSeenToBegin = isNew && life.record.beginsWithItsLife(facts)
         var end = last
         end.setLevels(ready: min(last.stored, life.survivors), unacked: 0, total: 0)
         var previous = wasSeenToBegin ? StatsSample(nil) : first

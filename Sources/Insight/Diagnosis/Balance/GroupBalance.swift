@@ -67,7 +67,7 @@ struct GroupBalance {
     }
 
     var meaning: Meaning {
-        guard let course else { return .whole }
+        guard let course, course.count > members.reduce(0, { $0 + $1.trafficOfFrozenFigures }) else { return .whole }
         let (queue, reason) = LossReason.find(among: members, in: group)
         if queue.dropsOnPurpose(for: reason) { return .intended }
         if let harmless = harmlessMeaning(of: course, in: queue, reason: reason) { return harmless }
@@ -130,8 +130,11 @@ extension Facts {
 }
 
 extension QueueFacts {
-    fileprivate var wasSeenToBegin: Bool {
-        !facts.observed.isScreened && record.firstSeen != facts.observed.queues.firstListedAt
+    /// The messages that may have been on their way, if the broker repeats the figures of a queue that was busy.
+    fileprivate var trafficOfFrozenFigures: Int {
+        guard published.unchangedFor > facts.lag else { return 0 }
+        let rate = record.info?.messageStats?.publish?.rate ?? 0
+        return Int(min(max(0, rate), Double(QueueCounts.maxCount)) * facts.comparableTime)
     }
 
     fileprivate func dropsOnPurpose(for reason: QueueLoss.Reason) -> Bool {

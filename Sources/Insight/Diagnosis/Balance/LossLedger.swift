@@ -32,9 +32,8 @@ struct LossLedger: Sendable, Codable {
     mutating func update(from log: ProblemLog, _ facts: Facts) {
         let rows = Dictionary(grouping: log.balance?.rows ?? [], by: \.place)
         let found = log.open.compactMap { problem -> PastLoss? in
-            // ``BacklogWatch`` remembers the lost backlogs.
-            guard problem.kind.losesMessages, problem.kind != .backlogLost, problem.severity > .info,
-                problem.seenAt == facts.now, let row = rows[problem.subject]?.first
+            guard Self.keeps(problem.kind, problem.severity), problem.seenAt == facts.now,
+                let row = rows[problem.subject]?.first
             else { return nil }
             return PastLoss(
                 key: problem.key, lostCount: row.count, how: row.how, beganAt: problem.begin,
@@ -49,7 +48,7 @@ struct LossLedger: Sendable, Codable {
         guard !losses.isEmpty, facts.observed.identity.successor == nil, !facts.observed.identity.isInDoubt else {
             return []
         }
-        let losing = Set(found.filter { $0.key.kind.losesMessages && $0.key.kind != .backlogLost }.map(\.key.subject))
+        let losing = Set(found.filter { Self.keeps($0.key.kind, $0.severity) }.map(\.key.subject))
         return losses.filter { !losing.contains($0.key.subject) && hasLostCounters($0, facts) }.map { entry in
             var loss = entry
             loss.age = facts.now - entry.stoppedAt
@@ -58,6 +57,11 @@ struct LossLedger: Sendable, Codable {
                 lasted: facts.now - loss.beganAt, chart: nil)
             return detection.stopped(ago: loss.age)
         }
+    }
+
+    /// ``BacklogWatch`` remembers the lost backlogs.
+    private static func keeps(_ kind: Problem.Kind, _ severity: Problem.Severity) -> Bool {
+        kind.losesMessages && kind != .backlogLost && severity > .info
     }
 
     private func hasLostCounters(_ loss: PastLoss, _ facts: Facts) -> Bool {

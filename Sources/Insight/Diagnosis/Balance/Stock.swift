@@ -47,6 +47,14 @@ struct Stock: Sendable, Codable {
         exchange = isDisposable ? queue.facts.routing?.bindingsToQueue[queue.id]?.first?.source ?? "" : ""
     }
 
+    /// False for figures that only a damaged file can have.
+    var isPlausible: Bool {
+        let figures = [count, published, delivered, settled].map { Double($0) } + [takeRate, fallRate]
+        let areTimesInOrder = seenAt <= min(changedAt ?? seenAt, unavailableAt ?? seenAt)
+        return figures.allSatisfy((0...Double(QueueCounts.maxCount)).contains)
+            && (0...1).contains(transientShare ?? 0) && areTimesInOrder
+    }
+
     mutating func shift(by offset: Seconds) {
         seenAt += offset
         unavailableAt? += offset
@@ -55,7 +63,7 @@ struct Stock: Sendable, Codable {
 
     /// Whether a queue's counters have begun anew since.
     func isOfEarlierLife(than sample: StatsSample) -> Bool {
-        sample.published + sample.delivered < (published + delivered) / 2
+        sample.isRenewed(afterCount: published + delivered)
     }
 
     /// How many of the messages a restart has cost; nil if that cannot be told. `queue` is nil if it has not come back.
@@ -92,7 +100,7 @@ struct Stock: Sendable, Codable {
     private func lossOf(_ missing: Int, _ unseenSeconds: Seconds, takenAt rate: Double, _ facts: Facts) -> Int? {
         let mostTaken = rate * (unseenSeconds + facts.lag)
         guard Double(missing - Balance.tolerance) > mostTaken else { return nil }
-        return missing - Int(fallRate * unseenSeconds)
+        return missing - Int(min(rate, fallRate) * unseenSeconds)
     }
 }
 
@@ -126,9 +134,11 @@ extension QueueFacts {
 
     private var isDueToExpire: Bool {
         guard let expires = rules.expires, !hasConsumers else { return false }
-        let unusedFor = min(withoutConsumersFor, history.map { $0.delivered + $0.emptyPolls }.unchangedFor)
+        let age = wasSeenToBegin ? history.end - record.firstSeen : .infinity
+        let unreadFor = history.map { $0.delivered + $0.emptyPolls }.unchangedFor
+        let unusedFor = min(withoutConsumersFor, unreadFor, age)
         let timeLeft = Seconds(milliseconds: expires) - unusedFor
-        let isLastUseKnown = unusedFor < history.span
+        let isLastUseKnown = wasSeenToBegin || unusedFor < history.span
         return timeLeft <= (isLastUseKnown ? facts.periods.recent : Self.maxUnseenLifetime)
     }
 

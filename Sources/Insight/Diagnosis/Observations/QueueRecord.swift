@@ -140,7 +140,8 @@ struct QueueRecord: Sendable {
         owner = queue.owner?.name ?? owner
         if var sample = StatsSample(queue) {
             separateScheduled(in: &sample)
-            if history.startsOver(with: sample) { renewedAt = now }
+            let earlierCount = history.last.map { $0.published + $0.delivered } ?? 0
+            if sample.isRenewed(afterCount: earlierCount), history.startsOver(with: sample) { renewedAt = now }
             history.record(sample, at: now)
             occupancy.append(sample.total > 0, at: now)
         }

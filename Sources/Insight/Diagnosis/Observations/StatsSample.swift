@@ -175,3 +175,9 @@ extension Int? {
     /// A count from a broker, clamped so that sums cannot overflow; 0 if it is missing.
     var asCount: Int { Swift.min(Swift.max(self ?? 0, 0), QueueCounts.maxCount) }
 }
+
+extension StatsSample {
+    /// Whether a queue's counters have begun anew since its publishes and deliveries added up to `count`. A smaller fall
+    /// only shows that two readings were out of order.
+    func isRenewed(afterCount count: Int) -> Bool { published + delivered < count / 2 }
+}

@@ -12,8 +12,10 @@ extension Digest {
         let unseen = problems.filter { !$0.hasEnded && $0.end != .ongoing }.reduce(0) { $0 + $1.count }
         let state = Self.state(total: total, ended: ended, unseen: unseen)
         let lost = problems.reduce(0) { $0 &+ $1.lost }
+        let outages = problems.count { $0.kind == .incident }
         let sentences = [
             (start.map { "Since \(clock.minute($0, seenFrom: now)): \(state)" } ?? state.capitalizedFirst) + ".",
+            outages > 0 ? "There \(outages == 1 ? "was" : "were") \(outages.counting("outage"))." : nil,
             lost > 0 ? "About \(lost.counting("message")) \(lost == 1 ? "was" : "were") lost." : nil,
             unwatchedTime >= 1 ? "Not watched for \(unwatchedTime.wholeAge)." : "Watched throughout.",
             omission.map { $0.capitalizedFirst + "." },
@@ -64,7 +66,7 @@ extension Digest.Row {
         self.init(.problem, spells, worst: worst, place: worst.event.place)
         lost = spells.reduce(0) { $0 &+ $1.lost }
         if lost > 0 { figure = "\(lost.grouped) \(figure)" }
-        if spells.count > 1 { figure += "; \(spells.count) times" }
+        if spells.count > 1 { figure += "; with \((spells.count - 1).counting("break"))" }
     }
 
     /// One row for the same problem of many objects.
@@ -115,7 +117,7 @@ extension Digest.Row {
 
     /// The length of the longest outage, such as "for 48s".
     private static func length(of outages: [Spell]) -> String {
-        guard !outages.contains(where: { $0.end == .ongoing }) else { return "to the end" }
+        guard !outages.contains(where: { $0.end == .ongoing }) else { return "until now" }
         let longest = outages.map { $0.lastTime - $0.start }.max() ?? 0
         return longest < 1 ? "for under 1s" : "for \(longest.wholeAge)"
     }

@@ -29,6 +29,8 @@ package struct Digest: Sendable {
     private static let incidentSpread = 90.0
     /// An effect may begin or end this much later than its cause.
     private static let effectDelay = 120.0
+    /// An effect may seem to begin this much earlier than its cause.
+    private static let effectLead = 20.0
     /// Changes of one kind are one row while less than this time passes between them.
     private static let changeSpread = 60.0
     /// From this many on, the like effects of an incident are one row.
@@ -69,7 +71,7 @@ package struct Digest: Sendable {
         var blocks = Self.changes(in: recent).map { [$0] }
         for incident in incidents {
             let aftermath =
-                incident.start - Self.effectDelay...max(incident.start, incident.lastTime) + Self.effectDelay
+                incident.start - Self.effectLead...max(incident.start, incident.lastTime) + Self.effectDelay
             func isEffect(_ spells: [Spell]) -> Bool {
                 spells[0].topic.isAftermath == true && aftermath.contains(spells[0].start)
             }
@@ -83,16 +85,17 @@ package struct Digest: Sendable {
     /// The spells of each problem. One that only accompanied its cause is left out, unless it lost messages.
     private static func problems(in spells: [Spell]) -> [[Spell]] {
         let byKey = Dictionary(grouping: spells, by: \.topic.key)
-        func accompaniesCause(_ spell: Spell) -> Bool {
-            // The diagnosis does not find the cause of an effect each time that it comes back.
-            let alike = byKey[spell.topic.key, default: []].filter { $0.topic.headline == spell.topic.headline }
-            let causes = Set(alike.compactMap(\.cause)).subtracting([spell.topic.key])
-            return causes.flatMap { byKey[$0] ?? [] }.contains {
-                $0.start <= spell.lastTime && spell.lastTime <= $0.lastTime + effectDelay
+        // The diagnosis does not find the cause of an effect each time that it comes back.
+        let alike = spells.filter { $0.topic.scope == .problem }.grouped { [$0.topic.key, $0.topic.headline] }
+        let ownSpells = alike.flatMap { effects in
+            let keys = Set(effects.compactMap(\.cause)).subtracting([effects[0].topic.key])
+            let times = keys.flatMap { byKey[$0] ?? [] }.map { $0.start...max($0.start, $0.lastTime + effectDelay) }
+            return effects.filter { effect in
+                let end = effect.lastTime
+                return effect.lost > 0 || !times.contains { $0.contains(end) }
             }
         }
-        let ownSpells = spells.filter { $0.topic.scope == .problem && ($0.lost > 0 || !accompaniesCause($0)) }
-        return ownSpells.grouped(by: \.topic.key)
+        return ownSpells.sorted { $0.start < $1.start }.grouped(by: \.topic.key)
     }
 
     private static func effects(_ problems: [[Spell]]) -> [Row] {

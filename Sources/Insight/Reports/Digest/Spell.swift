@@ -16,6 +16,9 @@ struct Spell {
         }
     }
 
+    /// Two runs that watch together date the same loss at most this far apart.
+    private static let maxLossSpread = 120.0
+
     /// The event that describes it best, and its topic.
     private(set) var event: LoggedEvent
     private(set) var topic: LoggedEvent.Topic
@@ -37,17 +40,19 @@ struct Spell {
     ///
     /// - Parameters:
     ///   - events: The oldest first.
-    ///   - open: An event for each problem that is still open after them.
+    ///   - open: An event for each problem that was open in the last known state. Some of `events` may be newer.
     static func all(in events: [LoggedEvent], open: [LoggedEvent]) -> [Spell] {
         var spells: [String: [Spell]] = [:]
-        for (index, event) in (events + open).enumerated() {
+        let stateTime = open.first?.time ?? .infinity
+        let earlier = events.prefix { $0.time <= stateTime }
+        for (index, event) in (earlier + open + events.dropFirst(earlier.count)).enumerated() {
             guard let topic = event.topic, topic.scope != .change, topic.scope != .omission else { continue }
             guard topic.scope != .gap else {
                 spells = spells.mapValues { $0.map { $0.unwatched(from: topic.since) } }
                 continue
             }
-            let new = Spell(event, topic, isOngoing: index >= events.count)
-            if let last = spells[topic.key]?.last, last.isOpen || new.start <= last.lastTime {
+            let new = Spell(event, topic, isOngoing: index >= earlier.count)
+            if let last = spells[topic.key]?.last, last.isContinued(by: new) {
                 spells[topic.key]?.removeLast()
                 spells[topic.key]?.append(last.continued(by: new))
             } else if !new.isMereEnd {
@@ -79,6 +84,11 @@ struct Spell {
         return spell
     }
 
+    private func isContinued(by later: Spell) -> Bool {
+        let spread = lost > 0 && later.lost > 0 ? Self.maxLossSpread : 0
+        return isOpen || later.start <= lastTime + spread
+    }
+
     private func continued(by later: Spell) -> Spell {
         var spell = self
         spell.start = min(start, later.start)
@@ -107,7 +117,8 @@ extension LoggedEvent {
     }
 
     private var guessedTopic: Topic? {
-        if kind == .change, level == .warning {
+        // Consumers come and go, and the broker is the subject of a count of changes that were left out.
+        if kind == .change, level == .warning, !text.hasPrefix("consumers "), subject != "broker" {
             return Topic(.change, key: "removal", headline: "Something was removed", since: time, until: time)
         }
         let isOfProblem = (kind == .problem || kind == .alarm) && level != .plain

@@ -70,7 +70,7 @@ struct DigestTests {
         }
         #expect(
             night.lines() == [
-                "Since 00:00: 3 problems, 2 have ended, 1 goes on. About 376 messages were lost. Watched throughout.",
+                "Since 00:00: 3 problems, 2 have ended, 1 goes on. There was 1 outage. About 376 messages were lost. Watched throughout.",
                 "✖ | 00:10–00:12 | Node was down | mq-2 | 5 queues were unavailable for 48s",
                 "└ | 00:12 | Messages were lost | mail in shop | 376 gone in a restart",
                 "▲ | 00:11–now | Consumers are too slow | invoices in shop | 2,601 waiting",
@@ -93,7 +93,7 @@ struct DigestTests {
         night.add(.problem, "orders.dlq", "Dead letters are arriving", from: 1_230, to: 1_300)
         #expect(
             night.lines().dropFirst() == [
-                "▲ | 00:01–00:22 | Nothing is consuming | orders in shop | 900 waiting; 3 times"
+                "▲ | 00:01–00:22 | Nothing is consuming | orders in shop | 900 waiting; with 2 breaks"
             ])
         #expect(night.lines(since: 1_500) == ["Since 00:25: no problem was seen. Watched throughout."])
     }
@@ -106,6 +106,29 @@ struct DigestTests {
         night.events.append(LoggedEvent(unwatchedFrom: 300, until: 3_900))
         #expect(night.lines()[0] == "Since 00:00: 1 problem, whose end was not seen. Not watched for 60m.")
         #expect(night.lines()[1].hasPrefix("▲ | 00:01–? |"))
+    }
+
+    @Test("a loss that two runs have dated differently counts once, and is no effect of a later outage")
+    func lossOfTwoRuns() {
+        var night = Night()
+        for time in [60.0, 73] {
+            night.add(.problem, "mail", "Messages were lost", from: time, to: time) {
+                $0.lost = 500
+                $0.figure = "expired unread"
+                $0.isAftermath = true
+            }
+        }
+        night.add(.nodeOutage, "mq-2", "Node was down", from: 150, to: 170, in: nil)
+        #expect(night.lines()[1] == "▲ | 00:01 | Messages were lost | mail in shop | 500 expired unread")
+    }
+
+    @Test("events that are newer than the last known state count")
+    func newerEvents() {
+        var night = Night()
+        night.add(.problem, "orders", "Nothing is consuming", from: 60, to: 300)
+        night.add(.problem, "mail", "Nothing is consuming", from: 240, to: nil)
+        night.open = [night.events[1]]
+        #expect(night.lines().dropFirst().map { $0.split(separator: " | ")[1] } == ["00:01–00:05", "00:04–now"])
     }
 
     @Test("twenty queues that are deleted with one key are one row", arguments: [true, false])
@@ -125,6 +148,8 @@ struct DigestTests {
         night.events += [(60.0, LoggedEvent.Level.warning, "no consumer"), (300, .good, "ended: no consumer")].map {
             LoggedEvent(time: $0, kind: .problem, level: $1, subject: "orders", text: $2)
         }
+        night.events.append(
+            LoggedEvent(time: 60, kind: .change, level: .warning, subject: "orders", text: "consumers 1 → 0"))
         #expect(night.lines().dropFirst() == ["▲ | 00:01–00:05 | A problem | orders | no consumer"])
     }
 

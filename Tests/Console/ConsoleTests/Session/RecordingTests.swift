@@ -178,10 +178,12 @@ private func watched() throws -> ConsoleState {
         try recorder.save(&state, isLast: true)
         let report = try Recording(path: path).report(utcOffset: .zero)
         #expect(
-            report.split(separator: "\n")[1...7] == [
-                "Since 00:01: 1 problem, which goes on. Watched throughout.",
+            report.split(separator: "\n")[1...8] == [
+                "Since 00:01: 1 problem, which goes on. There was 1 outage. Watched throughout.",
                 "|  | When | What | Where | Worst figure |", "| --- | --- | --- | --- | --- |",
-                "| ✖ | 00:01–end | Node was down | rabbit@mq-2 | to the end |", "## From 01-01 00:01:05",
+                "| ✖ | 00:01–ongoing | Node was down | rabbit@mq-2 | until now |",
+                "✖ is critical, ▲ a warning, · a change, and └ an effect of the outage above it. ? is an end that was not seen.",
+                "## From 01-01 00:01:05",
                 "- rabbit@mq-2 was down from before 00:01:05.0 for over 10 s, later down for over 10 s, to the end. For 15.0 s, nothing was observed.",
                 "- RabbitMQ 3.10.8 was watched on 1970-01-01 from 00:01:05.0 to 00:01:40.0 UTC.",
             ])

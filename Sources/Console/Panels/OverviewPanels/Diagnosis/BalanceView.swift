@@ -2,6 +2,7 @@ import WarrenBasics
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
+import WarrenMonitor
 import WarrenPanelKit
 import WarrenReports
 import WarrenTerminal
@@ -53,7 +54,7 @@ struct BalanceView {
 
     private func drawLosses(_ canvas: inout Canvas) {
         guard !losses.isEmpty else { return }
-        let showsVhosts = state.pageRequest.vhost == nil && Set(losses.map(\.place.vhost)).count > 1
+        let showsVhosts = state.pageRequest.vhost == nil && state.monitor.hasSeveralVhosts
         let table = losses.map {
             (count: $0.count.grouped, place: name(of: $0.place, withVhost: showsVhosts), how: $0.how)
         }

@@ -1,5 +1,6 @@
 import WarrenClusterPanels
 package import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 package import WarrenPanelKit
@@ -28,12 +29,21 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
         })
 
     package var history = EventHistory()
+    /// The last digest, and the ``version(_:)`` of what it was made from.
+    private var summary: (version: [Int], digest: Digest)?
 
     package init() {}
 
-    /// A replay's state is not its last, so it does not say what is still going on.
-    private static func digest(_ state: any PanelContext) -> Digest {
-        state[Self.self].history.digest(endingWith: state.isReplay ? nil : state.liveMonitor)
+    private static func digest(_ state: any PanelContext) -> Digest { state[Self.self].digest(state) }
+
+    private func digest(_ state: any PanelContext) -> Digest {
+        if let summary, summary.version == version(state) { return summary.digest }
+        // A replay's state is not its last, so it does not say what is still going on.
+        return history.digest(endingWith: state.isReplay ? nil : state.liveMonitor)
+    }
+
+    private func version(_ state: any PanelContext) -> [Int] {
+        [history.nextNumber, history.entries.count, state.isReplay ? 0 : state.liveMonitor.problems.revision]
     }
 
     private static func sentence(_ state: any PanelContext) -> [String] {
@@ -82,6 +92,7 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let numberBefore = history.nextNumber
         if !state.isReplay { history.observe(state.liveMonitor) }
+        if state.panel == .events { summary = (version(state), digest(state)) }
         let isListed = state.panel == .events || state.panel == .timeline
         return isListed && history.nextNumber > numberBefore ? [.reload(state.panel)] : []
     }
