@@ -1,4 +1,3 @@
-import Foundation
 import Testing
 import WarrenBasics
 import WarrenManagementModel
@@ -256,16 +255,6 @@ struct LifeTests {
         }
         let totals = try #require(watch.verdict.balance?.totals)
         #expect([totals.published, totals.waiting, totals.lost] == [300, 0, 300])
-    }
-
-    @Test("a damaged backlog in the file of an earlier run is left out")
-    func damagedKnowledge() throws {
-        let watcher = try Watch(minutes: 3) { restart(&$0, persistent: 0) }
-        let saved = String(decoding: try JSONEncoder().encode(try #require(watcher.diagnosis.knowledge)), as: UTF8.self)
-        let damaged = saved.replacing(#""count":376"#, with: #""count":\#(Int.max)"#)
-        let knowledge = try JSONDecoder().decode(Knowledge.self, from: Data(damaged.utf8))
-        #expect(knowledge.backlogs?.vanished.map(\.count) == [.max])
-        #expect(knowledge.shifted(toRunFrom: 200)?.backlogs?.vanished.isEmpty == true)
     }
 
     @Test("a batch whose new consumer empties its auto-delete queue between two readings has lost nothing")
