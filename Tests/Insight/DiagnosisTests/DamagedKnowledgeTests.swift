@@ -1,5 +1,6 @@
 import Foundation
 import Testing
+import WarrenManagementModel
 
 @testable import WarrenDiagnosis
 
