@@ -52,7 +52,7 @@ REQUESTS = {
     ("queues declare c --dead-letter-queue", 3000): (17, 0),
     ("queues purge orders --yes", 50): (12, 2),
     ("queues purge orders --yes", 3000): (15, 0),
-    ("audit", 3000): (19, 4),
+    ("audit", 3000): (19, 3),
 }
 
 

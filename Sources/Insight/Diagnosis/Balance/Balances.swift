@@ -219,9 +219,9 @@ extension QueueFacts {
             return Balance.Sample(from: row.time, until: row.until, entered: entered, left: left, held: held)
         }
         guard wasSeenToBegin, record.beginsWithItsLife(facts), !seen.isEmpty else { return seen }
-        // Its first messages may have come before its first figures.
+        // Its first messages may have come before its first figures. A balance needs a quiet minute before a burst.
         let emptyUntil = record.firstSeen - facts.lag
-        let emptyFrom = emptyUntil - 2 * Seconds(KeptCounters.step)
+        let emptyFrom = emptyUntil - 6 * max(facts.lag, Seconds(KeptCounters.step))
         return [Balance.Sample(from: emptyFrom, until: emptyUntil, entered: 0, left: 0, held: 0)] + seen
     }
 
