@@ -192,9 +192,7 @@ extension QueueFacts {
 
     /// The time from which the queue's figures can be compared with each other.
     var countedSince: Seconds {
-        max(
-            history.end - countedFor, facts.now - facts.stableFor + facts.lag, configuredSince,
-            record.renewedAt ?? -.infinity)
+        max(history.end - countedFor, facts.now - facts.stableFor + facts.lag, configuredSince)
     }
 
     /// When its settings or the targets of its dead letters were last seen to change.
@@ -250,6 +248,6 @@ extension QueueFacts {
 extension QueueRecord {
     /// Whether its history begins when it was first listed, or with the first figures that the broker had of it.
     func beginsWithItsLife(_ facts: Facts) -> Bool {
-        renewedAt == nil && (0...facts.periods.recent).contains(history.start - firstSeen)
+        (0...facts.periods.recent).contains(history.start - firstSeen)
     }
 }

@@ -47,7 +47,7 @@ struct GroupBalance {
             }
             let samples = member.samples { (recountsDeadLetters ? 0 : $0.published, $0.settled, $0.stored) }
             let lifeStart = member.wasSeenToBegin ? member.record.firstSeen : samples.firstSignOfLife ?? -.infinity
-            since = max(since, min(lifeStart, member.record.firstSeen))
+            since = max(since, member.record.renewedAt ?? min(lifeStart, member.record.firstSeen))
             histories.append(samples)
         }
         return Balance(
@@ -67,7 +67,7 @@ struct GroupBalance {
     }
 
     var meaning: Meaning {
-        guard let course, course.count > members.reduce(0, { $0 + $1.trafficOfFrozenFigures }) else { return .whole }
+        guard let course else { return .whole }
         let (queue, reason) = LossReason.find(among: members, in: group)
         if queue.dropsOnPurpose(for: reason) { return .intended }
         if let harmless = harmlessMeaning(of: course, in: queue, reason: reason) { return harmless }
@@ -101,10 +101,15 @@ struct GroupBalance {
             members: group.queues)
     }
 
-    /// False if the missing messages may have been finished on a channel that has closed, or in a dead-letter queue that
-    /// was declared again.
+    /// False if the missing messages may have been finished on a channel that has closed, in a dead-letter queue that was
+    /// declared again, or in a batch.
     private func isBorneOut(_ course: Loss, in queue: QueueFacts, reason: QueueLoss.Reason) -> Bool {
         if case .notDeadLettered = reason, !queue.mayMisrouteDeadLetters, !facts.continues(course) { return false }
+        // If the broker repeats old figures, a consumer that acknowledges in batches seems to have rejected a part of one.
+        let largestBatch = queue.history.values(from: Balance.span).map(\.unacked).max() ?? 0
+        if reason.isRejection, course.count <= largestBatch, !facts.continues(course) {
+            return queue.hasWitness(of: reason, for: course)
+        }
         let openSince = members.map(\.channelsOpenSince).max() ?? -.infinity
         return facts.timing.confirms(course, channelsOpenSince: openSince) || queue.hasWitness(of: reason, for: course)
     }
@@ -130,13 +135,6 @@ extension Facts {
 }
 
 extension QueueFacts {
-    /// The messages that may have been on their way, if the broker repeats the figures of a queue that was busy.
-    fileprivate var trafficOfFrozenFigures: Int {
-        guard published.unchangedFor > facts.lag else { return 0 }
-        let rate = record.info?.messageStats?.publish?.rate ?? 0
-        return Int(min(max(0, rate), Double(QueueCounts.maxCount)) * facts.comparableTime)
-    }
-
     fileprivate func dropsOnPurpose(for reason: QueueLoss.Reason) -> Bool {
         if reason.isRejection, !keepsLatestValue { return false }
         return isMeantToDrop
