@@ -39,7 +39,11 @@ struct LossLedger: Sendable, Codable {
                 key: problem.key, lostCount: row.count, how: row.how, beganAt: problem.begin,
                 stoppedAt: problem.stoppedAt ?? facts.now)
         }
-        let recent = losses.filter { (0..<Balance.span).contains(facts.now - $0.stoppedAt) }
+        // The loss of a vhost has become that of an exchange once the exchange at fault is found.
+        let placed = found.filter { $0.key.subject.type == .exchange }.map {
+            Problem.Key(kind: $0.key.kind, subject: BrokerObject(.vhost, $0.key.subject.vhost))
+        }
+        let recent = losses.filter { (0..<Balance.span).contains(facts.now - $0.stoppedAt) && !placed.contains($0.key) }
         losses = (found + recent).uniqued(on: \.key.subject)
     }
 
