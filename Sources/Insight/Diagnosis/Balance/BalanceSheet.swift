@@ -119,9 +119,19 @@ extension BalanceSheet {
             addLoss(
                 loss.lostCount, at: problem.subject, loss.how, isUncounted: true, isIntended: problem.severity == .info)
         }
+        extendPeriods(toCover: problems, at: facts.now)
         rows.sort { ($1.count, $0.place.id, $0.how) < ($0.count, $1.place.id, $1.how) }
 
         for queues in facts.uncountedQueues.values { uncountedByVhost.merge(queues, uniquingKeysWith: +) }
+    }
+
+    /// A loss that an earlier run has seen may be older than all counters.
+    private mutating func extendPeriods(toCover problems: [Problem], at now: Seconds) {
+        guard totals != nil else { return }
+        for problem in problems where problem.stoppedAt != nil {
+            let age = min(max(0, now - problem.begin), Balance.span)
+            add(Totals(seconds: Int(age), growth: 0), in: problem.subject.vhostName)
+        }
     }
 
     private mutating func add(_ entry: Balances.Entry, _ facts: Facts) {

@@ -70,7 +70,9 @@ struct LossLedger: Sendable, Codable {
 
     private func hasLostCounters(_ loss: PastLoss, _ facts: Facts) -> Bool {
         let subject = loss.key.subject
-        guard facts.now - loss.stoppedAt < Balance.span, facts.showsVhost(of: subject) else { return false }
+        // Until the clearing time is over, a rule may find that the loss goes on.
+        let age = facts.now - loss.stoppedAt
+        guard age >= facts.clearingTime, age < Balance.span, facts.showsVhost(of: subject) else { return false }
         let hasRestarted = facts.observed.resources.values.contains {
             $0.lifetime.map { $0.lowerBound > loss.beganAt } == true
         }

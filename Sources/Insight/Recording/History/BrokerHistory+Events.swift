@@ -75,7 +75,23 @@ extension BrokerHistory {
                 kept.append((event, [run]))
             }
         }
-        return kept.map(\.event)
+        return withoutCountsOfNamed(kept)
+    }
+
+    /// A run names only some of many like changes, and counts the rest. Another run may have named those.
+    private static func withoutCountsOfNamed(_ entries: [(event: LoggedEvent, runs: [String])]) -> [LoggedEvent] {
+        let named = Dictionary(grouping: entries.filter { $0.event.topic?.count == nil }, by: \.event.topic?.key)
+        return entries.compactMap { event, runs in
+            guard let topic = event.topic, let count = topic.count, topic.scope == .change else { return event }
+            let namedByOthers = named[topic.key, default: []].count {
+                abs($0.event.time - event.time) <= maxEventDelay && !$0.runs.contains(where: runs.contains)
+            }
+            guard namedByOthers < count else { return nil }
+            var rest = event
+            rest.topic?.count = count - namedByOthers
+            rest.text = (count - namedByOthers).counting("more change")
+            return rest
+        }
     }
 
     /// The gaps between some times, which are in the order of their starts. Short runs without events do not end a gap.

@@ -109,6 +109,33 @@ import WarrenTerminal
         #expect(events(until: 300) == ["no consumer", "no consumer"])
     }
 
+    @Test("changes that one run has counted and another has named are in the report once")
+    func countedByOneRun() throws {
+        for namedCount in [20, 30] {
+            var files = HistoryFiles(history()) { Issue.record("\($0)") }
+            let time = start + 100
+            let topic = LoggedEvent.Topic(.change, key: "deleted", headline: "Queue deleted", since: time, until: time)
+            var events = (0..<namedCount).map {
+                LoggedEvent(
+                    time: time, kind: .change, level: .warning, subject: "load.\($0)", text: "queue deleted",
+                    topic: topic)
+            }
+            if namedCount == 20 {
+                events.append(
+                    LoggedEvent(
+                        time: time, kind: .change, level: .warning, subject: "broker", text: "10 more changes",
+                        topic: topic))
+                events[20].topic?.count = 10
+            }
+            for second in stride(from: 0, through: 300, by: 5) {
+                files.add(state(at: second, since: 0), second == 100 ? events : [])
+            }
+            files.close()
+        }
+        let report = try history().report(on: LocalClock(offset: .zero), since: nil, until: nil, now: start + 300)
+        #expect(report.contains("| 30 of them |"), "\(report)")
+    }
+
     @Test("a console goes to a time of an earlier run, steps there, and returns to the present")
     func travel() throws {
         watch(0...300, events: [100: "no consumer"])
