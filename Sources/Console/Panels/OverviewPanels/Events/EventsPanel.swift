@@ -126,7 +126,7 @@ private let digestColumns: [Column<ListedRow>] = [
     .count("WHEN", 13, 0, "from when to when, on this machine's clock; ? if the end was not watched", \.position)
         .aligned(right: false).written(\.signAndTimes).wider((120, 19)).styled(\.role).id("time"),
     .text("WHAT", 25, 0, "the problem, incident or change; └ marks what an incident has left behind", \.row.headline)
-        .field("what"),
+        .drawn { TextWidth.cutEnd($0.row.headline, $1) }.field("what"),
     .name("WHERE", 14, "the node, queue or other object, and its vhost", \.row.place).field("name", "its name").drawn {
         TextWidth.cutMiddle($0.nodes.fit($0.row.place, $1), $1)
     },
