@@ -142,7 +142,14 @@ class Run:
         if side == "work":
             text = self.predict_clearing() if self.case.definition is None else self.predict_setting()
             self.prediction = " ".join(re.sub("[│─╭╮╰╯]", " ", text).split())
+            # Warren sets such a policy in two steps, because in one RabbitMQ would drop a part of the backlog.
+            if (self.case.definition or {}).get("overflow", "").startswith("reject-publish"):
+                self.import_policy("--yes")
             self.put_policy(side, self.case.changed, self.case.definition)
+
+    def import_policy(self, *options):
+        file = self.place.folder / "policy.json"
+        return self.place.warren("definitions", "import", file, "--accept", "lost-messages", "--accept", "lost-routes", *options)
 
     def predict_setting(self):
         """An import without --yes prints what the console's dialog would say."""
@@ -152,7 +159,7 @@ class Run:
         if case.changed == "operator":
             definitions = {"parameters": [identity | {"component": "operator_policy", "value": policy}]}
         (place.folder / "policy.json").write_text(json.dumps(definitions))
-        result = place.warren("definitions", "import", place.folder / "policy.json", "--accept", "lost-messages", "--accept", "lost-routes")
+        result = self.import_policy()
         assert "add --yes" in result.stderr or case.definition == case.policies.get(case.changed), (str(case), result)
         return result.stderr
 
