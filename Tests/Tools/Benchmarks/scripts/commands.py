@@ -147,7 +147,7 @@ class Bench:
             with subprocess.Popen(tethered([program, *words]), stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
                 assert process.stdout and process.stdout.readline(), words
                 elapsed = time.perf_counter() - began
-                process.terminate()
+                process.kill()
             return elapsed
 
         return job
