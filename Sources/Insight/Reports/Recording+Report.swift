@@ -212,7 +212,8 @@ private struct Report {
     private func affectedQueuesSentence(_ queues: [QueueOutage]) -> String? {
         let reported = digest.failedQueues.filter { $0.time.overlaps(requestedTimes) }.map(\.name)
         let names = (queues.map(\.name) + reported).distinctNames
-        return names.isEmpty ? nil : "\(names.listed) \(names.count == 1 ? "was" : "were") affected."
+        guard !names.isEmpty else { return nil }
+        return "\(names.listed) \(names.count == 1 ? "was" : "were") affected."
     }
 
     private var splitBrainSentence: String? {
