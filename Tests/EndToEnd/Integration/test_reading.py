@@ -58,6 +58,9 @@ REQUESTS = {
 
 def test_each_command_keeps_to_its_requests(new_rabbitmq, new_place, release):
     place = add_orders(new_place(new_rabbitmq(release).start()))
+    # Unknown totals cost a list, and a listed channel costs a request for the name of its client.
+    eventually(lambda: place.broker.api("GET", "overview")[1]["queue_totals"].get("messages") == 0, "the totals")
+    eventually(lambda: place.broker.api("GET", "channels")[1], "the test's own channel")
     counted = {}
     for words, queues in REQUESTS:
         done, requests = requests_of(place, queues, *words.split())
