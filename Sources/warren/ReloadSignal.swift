@@ -9,8 +9,6 @@ final class ReloadSignal {
     private let source = DispatchSource.makeSignalSource(signal: SIGHUP, queue: DispatchQueue(label: "warren.reload"))
 
     init(_ tls: ServerTLS, log: EventLog) {
-        // Turn off the default action, which ends the process. The dispatch source still receives the signal.
-        signal(SIGHUP, SIG_IGN)
         source.setEventHandler { @Sendable in
             do {
                 try tls.reload()
@@ -19,7 +17,7 @@ final class ReloadSignal {
                 log.writeAlways(.error, "tls: keeping the old certificate, key and authorities: \(error)")
             }
         }
-        source.resume()
+        source.takeOver(SIGHUP)
     }
 
     deinit { source.cancel() }

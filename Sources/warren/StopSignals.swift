@@ -24,9 +24,8 @@ final class StopSignals: @unchecked Sendable {
         self.continuation = continuation
         sources = numbers.map { DispatchSource.makeSignalSource(signal: $0, queue: .global()) }
         for (number, source) in zip(numbers, sources) {
-            signal(number, SIG_IGN)
             source.setEventHandler { [weak self] in self?.received(number) }
-            source.resume()
+            source.takeOver(number)
         }
     }
 

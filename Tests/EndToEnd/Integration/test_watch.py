@@ -82,6 +82,18 @@ def test_a_watcher_notifies_although_nobody_reads_its_output(binary, broker, tmp
             os.close(writer)
 
 
+def test_a_signal_just_after_the_first_line_ends_a_watcher(binary, broker, tmp_path):
+    for _ in range(15):
+        command = tethered([binary, "watch", broker.url()], {"XDG_CONFIG_HOME": tmp_path, "XDG_STATE_HOME": tmp_path})
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+            process.stdout.readline()
+            process.terminate()
+            try:
+                assert process.wait(60) in (0, -signal.SIGTERM)
+            finally:
+                process.kill()
+
+
 def test_a_full_disk_costs_only_the_history(binary, broker, tmp_path):
     if run("unshare", "-rm", "true").returncode != 0:
         pytest.skip("this user cannot create a mount namespace")
