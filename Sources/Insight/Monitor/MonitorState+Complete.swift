@@ -18,7 +18,7 @@ extension MonitorState {
     /// Whether there is nothing left to wait for: each of `resources`, and of those that every panel needs, has an
     /// answer or an error, or is not requested from this broker.
     package func isComplete(for resources: Set<Resource>) -> Bool {
-        resources.union([.overview, .nodes, .queues, .vhosts]).allSatisfy { resource in
+        resources.union([.overview, .nodes, .vhosts]).allSatisfy { resource in
             // A broker that records no timeline gets one that is built from the polled leaders, so wait for those
             // instead.
             if resource == .timeline { return recordsTimeline ? hasWholeTimeline : hasLeadership }

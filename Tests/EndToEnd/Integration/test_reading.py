@@ -150,6 +150,13 @@ def test_a_json_snapshot_has_all_queues(release, new_place, warren):
     assert len(set(re.findall(r'"(q\d{3})"', done.stdout))) == 520, done.stderr
 
 
+@pytest.mark.parametrize("panel", ["exchanges", "connections", "channels", "users"])
+def test_a_snapshot_of_another_list_does_not_list_the_queues(place, panel):
+    done, requests = requests_of(place, 3000, "snapshot", "--panel", panel, "--format", "json")
+    assert done.returncode == 0, done
+    assert [request for request in requests if "/api/queues" in request] == []
+
+
 def test_a_snapshot_of_the_permissions_is_the_matrix(place):
     place.api("PUT", "users", body={"password": "secret", "tags": ""})
     place.api("PUT", "permissions", f"/{place.vhost}", {"configure": "", "write": "^orders", "read": ".*"})

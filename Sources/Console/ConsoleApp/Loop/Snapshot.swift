@@ -128,7 +128,9 @@ package struct Snapshot: Sendable {
         panel: PanelID = .queues, diagnoses: Bool = true, timeout: Duration = defaultTimeout
     ) async throws(EndpointError) -> Snapshot {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self)
-        let visible = panel.resources
+        // The queues are the most expensive list, and the rows of most other lists do not depend on them.
+        let needsOnlyRows = !diagnoses && panel.noun != nil && panel != .queues
+        let visible = needsOnlyRows ? panel.type.polls : panel.resources
         // Request a single page with all its statistics, because there is no later refresh that would fill them in.
         let client = PollingClient(
             endpoints: endpoints, visible: visible, queues: settings.queues, countsQueues: false, asksNodes: false,

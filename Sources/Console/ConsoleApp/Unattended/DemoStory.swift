@@ -92,7 +92,7 @@ package struct DemoStory {
     /// with some time before and after the crash.
     private func crash(_ node: String) async throws {
         console.show(.failover)
-        try await console.wait { !$0.monitor.watched.isEmpty && $0.monitor.isComplete(for: [.timeline]) }
+        try await console.wait { !$0.monitor.watched.isEmpty && $0.monitor.isComplete(for: [.queues, .timeline]) }
         try await watchTimeline(for: Self.timeBeforeCrash)
         _ = try await console.carryOut(.inject(.node(node, .crash)))
         try await console.wait { state in

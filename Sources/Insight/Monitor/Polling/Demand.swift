@@ -113,7 +113,7 @@ struct Demand: Equatable, Sendable {
     private func isPolled(_ resource: Resource) -> Bool {
         switch resource {
         // Poll these even while hidden, because a failover report needs data from before the failure.
-        case .queues, .vhosts, .faults, .timeline: true
+        case .vhosts, .faults, .timeline: true
         // Once shown, the channels stay polled, so that the chart of unconfirmed publishes has no gaps.
         case .channels: hasShownChannels
         default: isOnScreen(resource)

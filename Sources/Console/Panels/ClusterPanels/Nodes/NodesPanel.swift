@@ -10,7 +10,9 @@ import WarrenTerminal
 
 package struct NodesPanel: ListPanel {
     package static let title = PanelTitle(tab: "Nodes", key: "6", summary: "every node")
-    package static let polls: Set<Resource> = [.overview, .nodes, .faults, .leadership, .list(ClosedClients.byNode)]
+    package static let polls: Set<Resource> = [
+        .overview, .nodes, .queues, .faults, .leadership, .list(ClosedClients.byNode),
+    ]
     package static let isPerVhost = false
     package static let actions = PanelActions(both: [.rebalance, .faultMenu, .restartNode])
 
