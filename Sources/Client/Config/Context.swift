@@ -57,9 +57,27 @@ package struct Context: Hashable, Sendable {
     /// The command that opens a ``Tunnel`` to the broker, such as `ssh`; empty if there is none. It is either a program
     /// followed by its arguments, or a single string that a shell runs.
     package var tunnelCommand: [String] = []
-    /// The environment variables that hold the passwords and tokens of any context. They are hidden from the tunnel
-    /// command.
+    /// The commands that print the logs of the nodes, each in the form of ``tunnelCommand``.
+    package var logCommands: [[String]] = []
+    /// The program and the arguments of ``decodeCommand``; empty if there is none.
+    var decodeWords: [String] = []
+    /// The environment variables that hold the passwords and tokens of any context. They are hidden from the context's
+    /// commands.
     var secretVariables = Notify().secretVariables
+
+    /// How long ``decodeCommand`` may take for one message.
+    private static let decodeLimit = Duration.seconds(5)
+
+    /// The command that turns a message's body into text. It runs without a shell.
+    package var decodeCommand: UserCommand? {
+        decodeWords.isEmpty ? nil : withoutSecrets(UserCommand(words: decodeWords, limit: Self.decodeLimit))
+    }
+
+    func withoutSecrets(_ command: UserCommand) -> UserCommand {
+        var command = command
+        for name in secretVariables { command.variables.updateValue(nil, forKey: name) }
+        return command
+    }
 }
 
 /// A user of the Prometheus endpoints, which hosted brokers require.

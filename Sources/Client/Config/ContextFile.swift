@@ -21,6 +21,8 @@ import Yams
 ///     keyfile: ops.key
 ///     proxy: socks5h://localhost:1080   # or http://…, or none; default: HTTPS_PROXY and its relatives
 ///     tunnel_command: ssh -N -D 1080 mq.example   # opens the port of the proxy, or else that of the address
+///     log_command: [docker, logs, -f, --since=10m, mq]   # or a list of such lists, one for each node
+///     decode_command: [protoc, --decode_raw]
 ///     color: red          # or yellow, green, blue
 ///     vhost: orders
 ///     read_only: false
@@ -53,7 +55,7 @@ package struct ContextFile: Sendable {
         "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
         "metrics", "read_only", "locked", "insecure", "theme", "refresh", "lossy_queues", "proxy", "tunnel_command",
         "copies", "patience", "max_wait", "accept", "metrics_user", "metrics_password", "metrics_password_file",
-        "metrics_password_command", "metrics_password_env",
+        "metrics_password_command", "metrics_password_env", "log_command", "decode_command",
     ]
 
     /// Reads the contexts from `path`, or by default from `$XDG_CONFIG_HOME/warren/config.yaml`. If the default file
@@ -182,7 +184,8 @@ private struct ContextReader {
             acceptedRisks: try acceptedRisks(), allowsCopies: try flag("copies") ?? true,
             proxies: try proxies(mode: mode),
             tunnelCommand: try command("tunnel_command", example: "[ssh, -N, -L, '15673:localhost:15672', mq.example]")
-                ?? [])
+                ?? [],
+            logCommands: try logCommands(), decodeWords: try decodeWords())
         if let node = given["tunnel_command"], context.tunnelPorts.management.isEmpty {
             throw yaml.error(
                 node, path + ".tunnel_command",
@@ -205,6 +208,29 @@ private struct ContextReader {
             throw yaml.error(node, "\(path).\(field)", "a command is expected, such as \(example)")
         }
         return words.map(\.text)
+    }
+
+    /// One command, or a list with one list of words for each node.
+    private func logCommands() throws(FileError) -> [[String]] {
+        let example = "[docker, logs, -f, --since=10m, mq]"
+        guard let node = given["log_command"] else { return [] }
+        let items = node.sequence.map(Array.init) ?? []
+        let isForEachNode = items.contains { $0.sequence != nil }
+        return try (isForEachNode ? items : [node]).map { item throws(FileError) in
+            guard let words = yaml.texts(of: item), !words.isEmpty else {
+                throw yaml.error(item, path + ".log_command", "a command is expected, such as \(example)")
+            }
+            return words.map(\.text)
+        }
+    }
+
+    private func decodeWords() throws(FileError) -> [String] {
+        let example = "[protoc, --decode_raw]"
+        let words = try command("decode_command", example: example) ?? []
+        if let node = given["decode_command"], node.scalar?.string.contains(" ") == true {
+            throw yaml.error(node, path + ".decode_command", "it runs without a shell, so use a list: \(example)")
+        }
+        return words
     }
 
     private func text(_ field: String) throws(FileError) -> String? {
