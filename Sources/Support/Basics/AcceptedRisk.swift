@@ -13,6 +13,7 @@ package struct AcceptedRisk: Hashable, Sendable {
         case lostFields = "lost-fields"
         case closedConnections = "closed-connections"
         case otherBrokers = "other-brokers"
+        case refusedDeclarations = "refused-declarations"
 
         package static let ofStops: [Kind] = [
             .unavailableQueues, .lostMessages, .transientQueues, .deletedQueues, .unverifiedStreams,
@@ -20,6 +21,7 @@ package struct AcceptedRisk: Hashable, Sendable {
         ]
         package static let ofChanges: [Kind] = [
             .lostMessages, .duplicatedMessages, .lostRoutes, .lostFields, .closedConnections, .otherBrokers,
+            .refusedDeclarations,
         ]
 
         package static func < (left: Kind, right: Kind) -> Bool { left.rawValue < right.rawValue }

@@ -1,4 +1,4 @@
-/// The names of the objects that exist while a classic queue is being converted to a quorum queue.
+/// The names of the objects that exist while a queue is being converted to a quorum queue, or rebuilt.
 package struct ConversionNames: Hashable, Sendable {
     private static let prefix = "warren.convert."
 
@@ -30,6 +30,16 @@ extension QueueInfo {
         if (self.type ?? .classic) != .classic { return "it is not a classic queue" }
         if self.exclusive == true { return "a quorum queue cannot be exclusive" }
         if self.autoDelete == true { return "a quorum queue cannot be auto-delete" }
+        return obstacleToRebuild
+    }
+
+    /// Why this queue cannot be deleted and declared again with its messages; nil if its own properties allow it.
+    package var obstacleToRebuild: String? {
+        let type = self.type ?? .classic
+        if type == .stream { return "a stream cannot be rebuilt" }
+        if type != .classic, type != .quorum { return "a queue of type \(type) cannot be rebuilt" }
+        if self.exclusive == true { return "only its own client can declare an exclusive queue" }
+        if self.autoDelete == true { return "an auto-delete queue cannot be rebuilt" }
         if self.name.hasPrefix("amq.") { return "only the broker can declare a name that begins with amq." }
         let belongsToPlugin = self.isProtected == true || mqttClient != nil
         return belongsToPlugin ? "a plugin of the broker declares it" : nil
