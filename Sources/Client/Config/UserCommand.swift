@@ -27,7 +27,7 @@ package struct UserCommand: Sendable {
     /// may not read from the terminal. Otherwise it gets a session of its own, where `/dev/tty` cannot be opened.
     var hasTerminal: Bool
     /// The standard input of a command without a terminal.
-    package var input: String
+    package var input: [UInt8]
     /// Whether the standard output is returned. Otherwise it goes to the terminal, or is discarded if there is none.
     var isOutputKept: Bool
     /// Whether a command without a terminal writes to this program's standard error. Otherwise its errors are
@@ -43,7 +43,7 @@ package struct UserCommand: Sendable {
         self.words = words
         self.limit = limit
         self.hasTerminal = hasTerminal
-        self.input = input
+        self.input = Array(input.utf8)
         self.isOutputKept = isOutputKept
     }
 
@@ -115,7 +115,7 @@ package struct UserCommand: Sendable {
     private func execute() async throws -> (TerminationStatus, [UInt8]) {
         // If the command exits without reading its input, writing that input raises SIGPIPE, which would kill Warren.
         if !input.isEmpty { signal(SIGPIPE, SIG_IGN) }
-        let source: any InputProtocol = hasTerminal ? FileDescriptorInput.currentStandardInput : Input(text: input)
+        let source: any InputProtocol = hasTerminal ? FileDescriptorInput.currentStandardInput : Input(bytes: input)
         let uncapturedOutput: any OutputProtocol =
             hasTerminal ? FileDescriptorOutput.currentStandardOutput : DiscardedOutput.discarded
         let output = isOutputKept ? BytesOutput.bytes(limit: TextFile.defaultMaxBytes) : uncapturedOutput
@@ -159,11 +159,11 @@ package struct UserCommand: Sendable {
     }
 
     private struct Input: InputProtocol {
-        let text: String
+        let bytes: [UInt8]
 
         func write(with writer: StandardInputWriter) async {
             // Ignore a failed write: the command may have closed its input, and its exit status shows if it failed.
-            if !text.isEmpty { _ = try? await writer.write(Array(text.utf8)) }
+            if !bytes.isEmpty { _ = try? await writer.write(bytes) }
         }
     }
 }

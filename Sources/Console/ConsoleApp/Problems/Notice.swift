@@ -74,7 +74,7 @@ struct Notice: Hashable, Sendable {
         let rest = count > lines.count ? [Figures.andMore(count - lines.count, before: "")] : []
         var command = UserCommand(words: notify.command, limit: notify.timeout, isOutputKept: false)
         command.variables = notify.changesHidingSecrets(in: ProcessInfo.processInfo.environment)
-        command.input = (lines + rest).joined(separator: "\n") + "\n"
+        command.input = Array(((lines + rest).joined(separator: "\n") + "\n").utf8)
         command.variables["WARREN_EVENT"] = kind.rawValue
         command.variables["WARREN_SUMMARY"] = summary
         command.variables["WARREN_PROBLEMS"] = "\(kind == .problem ? count : 0)"
