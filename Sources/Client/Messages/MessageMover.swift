@@ -190,7 +190,9 @@ package final class MessageMover: MessageMoving {
 
     /// Connects to the first address of a broker that answers. A refusal or a failed ``BrokerProof`` is thrown at once,
     /// without trying the remaining addresses.
-    static func connect(to broker: Destination, on loop: any EventLoop) async throws -> MoveRun.End {
+    static func connect(to broker: Destination, on loop: any EventLoop, for operation: String = "the move") async throws
+        -> MoveRun.End
+    {
         let candidates = try await broker.mover.addresses()
         let proof = await BrokerProof(broker.mover.origin, at: broker.endpoint, onlyReads: false)
         var failure = EndpointError.unreachable("AMQP", reason: "no address is known")
@@ -199,7 +201,7 @@ package final class MessageMover: MessageMoving {
             do {
                 return MoveRun.End(connection: try await proof.open(uri, on: loop), uri: uri, endpoint: broker.endpoint)
             } catch {
-                if let refusal = EndpointError(ending: "the move", error) { throw refusal }
+                if let refusal = EndpointError(ending: operation, error) { throw refusal }
                 let atProxy = if case ClientError.proxyFailed = error { true } else { false }
                 failure = .unreachable("\(uri)", reason: .init(amqp: error), atProxy: atProxy)
             }

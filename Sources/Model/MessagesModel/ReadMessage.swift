@@ -62,15 +62,7 @@ package struct ReadMessage: Hashable, Sendable {
             exchange: fetched.exchange, key: Array(fetched.routingKey.utf8), body: fetched.payload,
             receivedAt: receivedAt)
         size = fetched.payloadBytes
-        let fields = FieldTable(json: fetched.properties)
-        func number<Number: BinaryInteger>(_ name: String) -> Number? {
-            fields[name]?.integer.flatMap(Number.init(exactly:))
-        }
-        for (name, path) in BasicProperties.texts { properties[keyPath: path] = fields[name]?.text }
-        properties.deliveryMode = number("delivery_mode")
-        properties.priority = number("priority")
-        properties.timestamp = number("timestamp")
-        if case .table(let headers)? = fields["headers"] { properties.headers = headers }
+        properties = BasicProperties(managementJSON: fetched.properties)
     }
 
     /// A message from a file. Its line number becomes its ``offset``.
@@ -135,8 +127,6 @@ package struct ReadMessage: Hashable, Sendable {
     /// The names that ``value(named:)`` knows besides properties and headers.
     package static let ownNames = ["reason", "origin", "key", "exchange"]
 
-    private static let propertyNames = BasicProperties.texts.map(\.name) + ["delivery_mode", "priority", "timestamp"]
-
     /// The value of one of the ``ownNames``, a header, a property or a ``BodyField``, as text; nil if the message has
     /// none. The prefix `header.` selects a header whose name is also one of the ``ownNames``, as in `header.key`.
     /// The prefix `body.` is needed only if a property, a header or one of the ``ownNames`` has that name too.
@@ -158,7 +148,7 @@ package struct ReadMessage: Hashable, Sendable {
             let fields = isPathInHeader ? headerFields : propertyFields
             if let field = fields.first(where: { $0.name == name }) { return field.value.words }
             // A condition about a property must not select the messages that lack it.
-            guard !Self.propertyNames.contains(name) else { return nil }
+            guard !OutgoingProperties.names.contains(name) else { return nil }
             let nameInBody = "\(BodyField.root).\(name)"
             return bodyFields { $0 == nameInBody }.first?.text
         }
