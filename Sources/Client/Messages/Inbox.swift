@@ -6,6 +6,9 @@ internal import WarrenMessagesModel
 
 /// Buffers the deliveries of one consumer, and acknowledges them only after they are dequeued. Together with the
 /// consumer's prefetch count, this limits how much the broker sends.
+///
+/// An eager inbox instead keeps whole bodies, acknowledges each delivery at once, and skips what it has no room for. So
+/// the broker need not drop anything for a slow reader, and the number of skipped messages is known exactly.
 final class Inbox: Sendable {
     typealias CleanUp = @Sendable (ClientChannel) async throws -> Void
 
@@ -14,6 +17,8 @@ final class Inbox: Sendable {
         /// The approximate memory that the `waiting` messages take, in bytes.
         var weight = 0
         var received = 0
+        var skipped = 0
+        var latestTag: UInt64 = 0
         /// The highest delivery tag that has been acknowledged, or would have been if the reading had not ended.
         var acknowledged: UInt64 = 0
         /// When the most recently scheduled acknowledgement will be sent.
@@ -35,15 +40,22 @@ final class Inbox: Sendable {
 
     let channel: ClientChannel
     private let connection: ClientConnection
+    private let isEager: Bool
     private let contents = Mutex(Contents())
 
-    init(_ connection: ClientConnection) async throws(ClientError) {
+    init(_ connection: ClientConnection, isEager: Bool = false) async throws(ClientError) {
         self.connection = connection
+        self.isEager = isEager
         channel = try await connection.openChannel()
     }
 
     /// How many messages have arrived.
     var received: Int { contents.withLock { $0.received } }
+
+    /// How many of those an eager inbox had no room for.
+    var skipped: Int { contents.withLock { $0.skipped } }
+
+    private var keptBytes: Int { isEager ? .max : ReadMessage.keptBytes }
 
     /// Registers a clean-up that runs on a new channel before the connection closes, however the reading ends.
     func beforeClosing(_ cleanUp: @escaping CleanUp) { contents.withLock { $0.cleanUp = cleanUp } }
@@ -53,8 +65,9 @@ final class Inbox: Sendable {
     func consume(
         _ queue: String, prefetch: UInt16, isStream: Bool, _ arguments: FieldTable = [:]
     ) async throws(ClientError) {
-        channel.onLoop { [weak self] channel in
-            channel.keptBodyBytes = ReadMessage.keptBytes
+        channel.onLoop { [weak self, keptBytes, isEager] channel in
+            channel.keptBodyBytes = keptBytes
+            if isEager { channel.onBatchEnd = { [weak self] in self?.acknowledgeAll() } }
             channel.onDelivery = { [weak self] in self?.buffer($0, isStream: isStream) }
             channel.onCancel = { [weak self] _ in self?.fail("the queue \(queue) was deleted, or its node is down") }
             channel.onEnd = { [weak self] in self?.fail("\($0)") }
@@ -63,21 +76,28 @@ final class Inbox: Sendable {
         try await channel.call(BasicConsume(queue: queue, arguments: arguments))
     }
 
-    /// Adds a delivery to the waiting messages, unless the reading has ended. The reading fails if the buffer grows
-    /// beyond ``maxWeight``, or if a message from a stream has no offset.
+    /// Adds a delivery to the waiting messages, unless the reading has ended. The reading fails if the buffer of an
+    /// inbox that is not eager grows beyond ``maxWeight``, or if a message from a stream has no offset.
     private func buffer(_ delivery: ClientChannel.Delivery, isStream: Bool) {
-        var message = ReadMessage(delivery.message, keptBytes: ReadMessage.keptBytes)
+        var message = ReadMessage(delivery.message, keptBytes: keptBytes)
         if isStream { message.offset = message.properties.headers?["x-stream-offset"]?.integer.map(Int.init) }
         if isStream, message.offset == nil { return fail("a message has no offset, so the queue is not a stream") }
         let weight = contents.withLock { contents in
             guard contents.failure == nil else { return 0 }
-            contents.waiting.append((delivery.tag, message))
             contents.received += 1
+            contents.latestTag = delivery.tag
+            if isEager, contents.weight > Self.maxWeight {
+                contents.skipped += 1
+                return contents.weight
+            }
+            contents.waiting.append((delivery.tag, message))
             contents.weight += message.weight
             return contents.weight
         }
         let mebibyte = 1 << 20
-        if weight > Self.maxWeight { fail("the broker sent more than \(Self.maxWeight / mebibyte) MiB at once") }
+        if weight > Self.maxWeight, !isEager {
+            fail("the broker sent more than \(Self.maxWeight / mebibyte) MiB at once")
+        }
     }
 
     /// Ends the reading and closes the connection. If this is called more than once, the first reason is kept.
@@ -93,6 +113,7 @@ final class Inbox: Sendable {
             guard let lastTag = batch.last?.tag else { return [] }
             contents.waiting.removeFirst(batch.count)
             contents.weight -= batch.reduce(0) { $0 + $1.message.weight }
+            if isEager { return batch.map(\.message) }
             let bytes = batch.reduce(0) { $0 + min($1.message.size, Self.maxPlausibleMessageSize) }
             scheduleAcknowledgement(upTo: lastTag, bytes: bytes, after: hold, in: &contents)
             return batch.map(\.message)
@@ -113,6 +134,8 @@ final class Inbox: Sendable {
             self?.acknowledge(upTo: lastTag)
         }
     }
+
+    private func acknowledgeAll() { acknowledge(upTo: contents.withLock { $0.latestTag }) }
 
     /// Acknowledges all deliveries up to `tag`, unless the reading has ended or they are already acknowledged.
     private func acknowledge(upTo tag: UInt64) {

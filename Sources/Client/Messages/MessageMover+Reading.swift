@@ -6,7 +6,7 @@ package import WarrenManagementModel
 package import WarrenMessagesModel
 
 extension MessageMover: MessageReading {
-    /// Opens the source that the order names: a tail of an exchange, the first messages of a queue, a file or a stream.
+    /// Opens the source that the order names: a tail, the first messages of a queue, a file or a stream.
     /// Except for a file, it connects to the first AMQP address that answers.
     package func begin(
         _ order: ReadOrder, at endpoint: any Inspecting
@@ -14,8 +14,8 @@ extension MessageMover: MessageReading {
         switch order {
         case .tail(let order):
             let plan = try await TailPlan.read(order, at: endpoint)
-            return try await connect("the tail", to: order.exchange, at: endpoint, isStream: false) {
-                try await ExchangeTail.begin(order, plan, into: Inbox($0), at: endpoint)
+            return try await connect("the tail", to: order.target, at: endpoint, isStream: false) {
+                try await ExchangeTail.begin(order, plan, into: Inbox($0, isEager: order.rate == nil), at: endpoint)
             }
         case .queue(let id, let count, let safetyCopies, let accepted):
             var look = MoveOrder.look(at: id, count: count, safetyCopies: safetyCopies)

@@ -158,7 +158,7 @@ package final class MessageFileWriter: @unchecked Sendable {
 
     package let path: String
     private var descriptor: Int32
-    private let encoder = JSONEncoder()
+    private let encoder = SavedMessage.makeEncoder()
     /// The size in bytes of the complete lines in the file, all of which have been synced to disk.
     private var size: off_t = 0
     /// Whether this writer created the file and has not written to it yet.
@@ -169,7 +169,6 @@ package final class MessageFileWriter: @unchecked Sendable {
     /// - Throws: If the file has other contents, if another save is writing to it, or if it cannot be written.
     package init(path: String, mayExist: Bool) throws(MessageFileError) {
         self.path = path
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         let existed = access(path, F_OK) == 0
         let exclusiveFlag: Int32 = mayExist ? 0 : O_EXCL
         descriptor = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | exclusiveFlag, 0o600)

@@ -30,6 +30,12 @@ package protocol MessageSource: Sendable {
     func close() async
 }
 
+/// A tail that can be ended in two steps, so that the copies that are on their way are not lost.
+package protocol DrainingSource: MessageSource {
+    /// Removes the tail's bindings, and waits briefly for the copies that are still in its queue. Its status is then final.
+    func drain() async
+}
+
 extension MessageSource {
     package var tail: TailStatus? { nil }
 
@@ -40,7 +46,7 @@ extension MessageSource {
 
 /// What a ``MessageReading`` is asked to read.
 package enum ReadOrder: Hashable, Sendable {
-    /// Copies of the messages that pass an exchange from now on.
+    /// Copies of the messages that pass an exchange, or reach a queue, from now on.
     case tail(TailOrder)
     /// The messages of a stream, in their order.
     case stream(QueueID, from: StreamStart)
@@ -59,7 +65,7 @@ package enum ReadOrder: Hashable, Sendable {
     /// The exchange, stream or queue that is read. For a file, it is the queue that the first message was saved from.
     package var target: ObjectID {
         switch self {
-        case .tail(let order): order.exchange
+        case .tail(let order): order.target
         case .stream(let id, _), .queue(let id, _, _, _), .file(_, let id, _): id
         }
     }
@@ -82,22 +88,41 @@ package enum StreamStart: Hashable, Sendable {
 }
 
 package struct TailOrder: Hashable, Sendable {
-    package var exchange: ObjectID
+    package enum Source: String, Sendable { case exchange, queue }
+
+    package let source: Source
+    /// The exchange or the queue whose messages are copied.
+    package let target: ObjectID
     /// A routing key, or a pattern for a topic exchange, by which the broker selects messages; empty selects all.
     package var key: String
     /// Whether the tail also gets messages that would otherwise reach no queue. The broker then counts them as routed,
     /// and no longer returns them to their publishers.
     package var takesUnroutable: Bool
-    /// The maximum number of messages that the broker sends per second; within ``rates``.
-    package var rate: Int
+    /// The maximum number of messages that the broker sends per second; within ``rates``. Nil for a tail that is printed
+    /// or saved, which takes all messages, with their whole bodies.
+    package let rate: Int?
 
     /// Creates an order. By default it does not change the route of any message.
-    package init(exchange: ObjectID, key: String = "", takesUnroutable: Bool = false, rate: Int = 50) {
-        self.exchange = exchange
+    package init(exchange: ObjectID, key: String = "", takesUnroutable: Bool = false, rate: Int? = defaultRate) {
+        source = .exchange
+        target = exchange
         self.key = key
         self.takesUnroutable = takesUnroutable
-        self.rate = min(max(rate, Self.rates.lowerBound), Self.rates.upperBound)
+        self.rate = rate.map(Self.clamped)
     }
+
+    /// Creates an order that follows the bindings of a queue, and takes nothing from the queue itself.
+    package init(queue: QueueID, rate: Int? = defaultRate) {
+        source = .queue
+        target = queue
+        key = ""
+        takesUnroutable = false
+        self.rate = rate.map(Self.clamped)
+    }
+
+    private static func clamped(_ rate: Int) -> Int { min(max(rate, rates.lowerBound), rates.upperBound) }
+
+    package static let defaultRate = 50
 
     /// The allowed values of ``rate``, in messages per second.
     package static let rates = 1...200
@@ -107,9 +132,11 @@ package struct TailOrder: Hashable, Sendable {
 
     /// How far a tail may fall behind, in seconds.
     private static let maxLagSeconds = 5
+    /// How many messages a tail without a rate may fall behind.
+    private static let maxLagMessages = 100_000
 
     /// The maximum number of messages in the temporary queue. Beyond that, the broker drops the oldest.
-    package var backlog: Int { rate * Self.maxLagSeconds }
+    package var backlog: Int { rate.map { $0 * Self.maxLagSeconds } ?? Self.maxLagMessages }
 }
 
 /// The state of a running tail, which copies an exchange's messages through a temporary queue that may overflow.
@@ -117,7 +144,7 @@ package struct TailStatus: Hashable, Sendable {
     package var plan: TailPlan
     /// The number of messages that wait in the tail's queue.
     package var waiting = 0
-    /// The broker has dropped at least this many copies. The figure comes from statistics, so it is seconds behind.
+    /// At least this many copies were dropped. If the broker has dropped them, the figure is seconds behind.
     package var skipped = 0
     /// Whether its queue was ever seen full. The broker then drops copies, even if its statistics do not count them.
     package var wasFull = false

@@ -1,4 +1,4 @@
-import Foundation
+package import Foundation
 import WarrenAMQP
 import WarrenBasics
 import WarrenFiles
@@ -35,6 +35,16 @@ package struct SavedMessage: Hashable, Sendable {
         self.key = key
         self.properties = properties
         self.body = body
+    }
+
+    /// A message that was read over AMQP with its whole body.
+    package init(_ message: ReadMessage, from queue: QueueID) {
+        // The class, the weight and the size of the body come before the properties.
+        let bytesBeforeProperties = 12
+        self.init(
+            queue: queue, exchange: message.exchange, key: message.key,
+            properties: Array(message.header.dropFirst(bytesBeforeProperties)), body: message.body)
+        savedAt = message.receivedAt
     }
 
     /// The payload of its content header frame.
@@ -90,14 +100,22 @@ package struct SavedMessage: Hashable, Sendable {
         }
     }
 
+    /// An encoder for ``line(_:)``.
+    package static func makeEncoder() -> JSONEncoder {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return encoder
+    }
+
     /// Encodes the message as a line without its line break.
-    func line(_ encoder: JSONEncoder) throws -> Data {
+    /// - Throws: If its properties cannot be read.
+    package func line(_ encoder: JSONEncoder) throws -> Data {
         let decodedProperties = try properties.withUnsafeBytes { bytes in
             var reader = WireReader(bytes)
             return try BasicProperties(decoding: &reader)
         }
         // Store a body with the bytes 0 to 8 as Base64: text has none, and JSON escapes most of them with six bytes.
-        let looksBinary = body.contains { $0 < UInt8(ascii: "\t") }
+        let looksBinary = (0..<Int32(UInt8(ascii: "\t"))).contains { memchr(body, $0, body.count) != nil }
         let bodyText = looksBinary ? nil : String(validating: body, as: UTF8.self)
         let keyText = String(decoding: key, as: UTF8.self)
         // The key and the properties are also stored as Base64 if their readable form would not restore every byte.

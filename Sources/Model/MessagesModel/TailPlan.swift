@@ -6,13 +6,14 @@ package import WarrenManagementModel
 /// passed to the alternate exchange. So the plan copies the bindings that lead to queues, and every message that the
 /// tail gets has reached a queue anyway. Only ``TailOrder/takesUnroutable`` binds more.
 package struct TailPlan: Hashable, Sendable {
-    /// One binding from the exchange to the temporary queue.
+    /// One binding from an exchange to the temporary queue.
     package struct Binding: Hashable, Sendable {
+        @ExactName package var exchange: String
         @ExactName package var key: String
-        /// Empty unless the binding's source is a headers exchange.
         package var arguments: [String: JSONValue]
 
-        package init(key: String, arguments: [String: JSONValue] = [:]) {
+        package init(exchange: String, key: String, arguments: [String: JSONValue] = [:]) {
+            self.exchange = exchange
             self.key = key
             self.arguments = arguments
         }
@@ -22,6 +23,8 @@ package struct TailPlan: Hashable, Sendable {
     /// How many exchange-to-exchange bindings the tail does not copy. A message that follows such a binding may be
     /// unroutable in the end, and a copied binding would make it count as routed.
     package var uncopiedBindingCount: Int
+    /// For the tail of a queue: the exchanges of plugins that are bound to it. Their bindings are not copied.
+    package internal(set) var uncopiedExchanges: [String] = []
 
     /// The maximum number of bindings that a tail creates.
     package static let maxBindings = 1_000
@@ -40,12 +43,11 @@ package struct TailPlan: Hashable, Sendable {
         return "an exchange of type \(type) may route messages to the tail instead of its queues"
     }
 
-    /// Reads the exchange and its bindings, and makes the plan.
+    /// Reads the bindings of the exchange or the queue, and makes the plan.
     /// - Throws: The endpoint's error, or as ``init(_:_:bindings:)``.
     package static func read(_ order: TailOrder, at endpoint: any Inspecting) async throws(EndpointError) -> TailPlan {
-        guard var exchange = try await endpoint.reader.exchange(order.exchange) else {
-            throw .notFound("exchange '\(order.exchange.name)' in vhost '\(order.exchange.vhost)'")
-        }
+        if order.source == .queue { return try await read(ofQueue: order.target, at: endpoint) }
+        var exchange = try await endpoint.reader.existingExchange(order.target)
         if order.takesUnroutable {
             let policies = exchange.policy == nil ? [] : try await endpoint.reader.policies(in: exchange.vhost)
             let broker = try await endpoint.capabilities()
@@ -90,7 +92,7 @@ package struct TailPlan: Hashable, Sendable {
         guard let type = exchange.type else { throw Self.refused("the broker does not report the exchange type") }
         let ignoresKeys = type == "fanout" || type == "headers"
         if !order.key.isEmpty, ignoresKeys {
-            throw Self.refused("a \(type) exchange ignores keys; leave the key empty, and filter in the console")
+            throw Self.refused("a \(type) exchange ignores keys; leave the key empty, and filter the messages")
         }
         // Ignore the bindings of other tails. Two tails that copied each other's bindings would keep them after the
         // real queues are gone.
@@ -102,9 +104,9 @@ package struct TailPlan: Hashable, Sendable {
             return
         }
         let toQueues = try Self.copies(
-            of: originals.filter { $0.destinationType == .queue }, type: type, key: order.key)
+            of: originals.filter { $0.destinationType == .queue }, in: exchange, key: order.key)
         let toExchanges = try Self.copies(
-            of: originals.filter { $0.destinationType == .exchange }, type: type, key: order.key)
+            of: originals.filter { $0.destinationType == .exchange }, in: exchange, key: order.key)
         guard toQueues.count <= Self.maxBindings else {
             throw Self.refused("it would need \(toQueues.count) bindings, more than \(Self.maxBindings); specify a key")
         }
@@ -112,21 +114,24 @@ package struct TailPlan: Hashable, Sendable {
     }
 
     /// The bindings that select exactly those messages that match both the tail's `key` and one of the `originals`. An
-    /// empty key matches all messages. `type` is the type of the exchange; for fanout and headers, `key` must be empty.
+    /// empty key matches all messages. For a fanout or a headers exchange, `key` must be empty.
     private static func copies(
-        of originals: [BindingInfo], type: String, key: String
+        of originals: [BindingInfo], in exchange: ExchangeInfo, key: String
     ) throws(EndpointError) -> Set<Binding> {
-        if type == "headers" { return Set(originals.map { Binding(key: "", arguments: $0.arguments) }) }
+        let type = exchange.type
+        if type == "headers" {
+            return Set(originals.map { Binding(exchange: exchange.name, key: "", arguments: $0.arguments) })
+        }
         let keys = originals.map { type == "fanout" ? "" : $0.routingKey }.distinctNames
-        if key.isEmpty { return Set(keys.map { Binding(key: $0) }) }
-        if type == "direct" { return keys.contains(name: key) ? [Binding(key: key)] : [] }
+        if key.isEmpty { return Set(keys.map { Binding(exchange: exchange.name, key: $0) }) }
+        if type == "direct" { return keys.contains(name: key) ? [Binding(exchange: exchange.name, key: key)] : [] }
         // For a topic exchange, bind the overlap of the key with each original pattern.
         var copies: Set<Binding> = []
         for bindingKey in keys {
             guard let sharedPatterns = TopicOverlap.patterns(bindingKey, key) else {
                 throw refused("the key and the binding \(bindingKey) overlap in too many ways; use fewer # in the key")
             }
-            copies.formUnion(sharedPatterns.map { Binding(key: $0) })
+            copies.formUnion(sharedPatterns.map { Binding(exchange: exchange.name, key: $0) })
         }
         return copies
     }
@@ -147,11 +152,11 @@ package struct TailPlan: Hashable, Sendable {
         }
         switch exchange.type {
         case "direct" where key.isEmpty: throw refused("a direct exchange has no wildcard key; specify a key")
-        case "topic" where key.isEmpty: return Binding(key: "#")
-        case "headers": return Binding(key: "", arguments: ["x-match": "all"])
-        default: return Binding(key: key)
+        case "topic" where key.isEmpty: return Binding(exchange: exchange.name, key: "#")
+        case "headers": return Binding(exchange: exchange.name, key: "", arguments: ["x-match": "all"])
+        default: return Binding(exchange: exchange.name, key: key)
         }
     }
 
-    private static func refused(_ reason: String) -> EndpointError { .notBegun("the tail", reason: reason) }
+    static func refused(_ reason: String) -> EndpointError { .notBegun("the tail", reason: reason) }
 }

@@ -38,7 +38,7 @@ struct TailPlanTests {
     func notCopied() throws {
         #expect(
             try Self.plan("direct", bound: ["a"], onward: ["a", "b"])
-                == TailPlan(bindings: [.init(key: "a")], uncopiedBindingCount: 1))
+                == TailPlan(bindings: [.init(exchange: "orders", key: "a")], uncopiedBindingCount: 1))
         #expect(try Self.plan("topic", bound: ["#"], queue: TailOrder.queuePrefix + "1f").bindings.isEmpty)
     }
 
