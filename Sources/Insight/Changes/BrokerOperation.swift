@@ -17,7 +17,7 @@ package enum BrokerOperation: Sendable {
     case bind(BindingInfo)
     case unbind(BindingInfo)
 
-    case publish(to: ObjectID, key: String)
+    case publish(to: ObjectID, key: String, count: Int = 1)
     /// Reads, moves, saves, restores or drops messages.
     case move(MoveOrder, to: OtherVhost? = nil)
     case tail(TailOrder)

@@ -24,6 +24,9 @@ extension ActionRecord {
             case .moved(let tally, _):
                 count = tally.moved
                 error = tally.problem
+            case .confirmed(let tally):
+                count = tally.published
+                error = tally.isComplete ? nil : tally.summary
             case .converted(let conversion):
                 count = conversion.moved
                 error = conversion.problem

@@ -39,6 +39,7 @@ extension ChangeOrder {
                 separator: "; ")
         case .compared(let comparison): comparison.summary
         case .published(let isRouted): isRouted ? "routed to at least one queue" : "unroutable, the message was dropped"
+        case .confirmed(let tally): tally.summary
         case .moved(let tally, let move):
             tally.summary(for: move) + (hasDeletedQueue(after: tally) ? "; the queue was deleted" : "")
         case .converted(let conversion): conversion.words
@@ -50,6 +51,7 @@ extension ChangeOrder {
         case .accepted, .unchanged, .declared, .removed, .purgedAbout, .compared: .success
         case .returned(_, let atRisk, let outcome): atRisk == nil && outcome.clauses.isEmpty ? .success : .warning
         case .published(let isRouted): isRouted ? .success : .failure
+        case .confirmed(let tally): tally.isComplete ? .success : .failure
         case .moved(let tally, _): rating(of: tally)
         case .converted(let conversion) where conversion.hasFailed: .failure
         case .converted(let conversion): conversion.caveats.isEmpty ? .success : .warning

@@ -13,6 +13,8 @@ package enum OrderResult: Hashable, Sendable {
     case declared(arguments: String)
     /// A message was published. `routed` is whether it reached any queue.
     case published(routed: Bool)
+    /// Messages were published with confirms.
+    case confirmed(PublishTally)
     /// Definitions were compared, perhaps after an import.
     case compared(DefinitionsComparison)
     /// This many messages were read and then requeued.
@@ -28,7 +30,7 @@ package enum OrderResult: Hashable, Sendable {
         case .returned(_, let atRisk, _): atRisk.map { [$0] } ?? []
         case .moved(let tally, _): tally.atRisk
         case .converted(let conversion): conversion.atRisk
-        case .accepted, .removed, .purgedAbout, .unchanged, .declared, .published, .compared: []
+        case .accepted, .removed, .purgedAbout, .unchanged, .declared, .published, .confirmed, .compared: []
         }
     }
 }

@@ -37,9 +37,7 @@ extension ChangeOrder {
     /// Publishes one message to the exchange `id`.
     package static func publish(_ id: ObjectID, _ message: OutgoingMessage) -> ChangeOrder {
         ChangeOrder(
-            words: Words(
-                verb: "publish to", inProgress: "Publishing to", noun: "exchange",
-                title: id.name.isEmpty ? message.routingKey : id.name, button: "Publish"),
+            words: Words(publishingTo: id, key: message.routingKey),
             target: id, operations: [.publish(to: id, key: message.routingKey)],
             logged: ["routing_key": .string(message.routingKey), "payload_bytes": .integer(message.payload.count)],
             request: message,

@@ -74,22 +74,22 @@ extension ChangeOrder {
         return drop
     }
 
-    /// Copies the messages that pass through an exchange. `request` tells this tail from others.
+    /// Copies the messages that pass through an exchange, or reach a queue. `request` tells this tail from others.
     package static func tail(_ order: TailOrder, request: some Hashable & Sendable, perform: @escaping Work)
         -> ChangeOrder
     {
-        ChangeOrder(
-            words: Words(verb: "tail", inProgress: "Tailing", noun: "exchange", title: order.exchange.name),
-            target: order.exchange, operations: [.tail(order)],
-            logged: [
-                "key": .string(order.key), "unroutable": .bool(order.takesUnroutable), "rate": .integer(order.rate),
-            ],
+        var logged: [String: JSONValue] = ["key": .string(order.key), "unroutable": .bool(order.takesUnroutable)]
+        logged["rate"] = order.rate.map(JSONValue.integer)
+        return ChangeOrder(
+            words: Words(verb: "tail", inProgress: "Tailing", noun: order.source.rawValue, title: order.target.name),
+            target: order.target, operations: [.tail(order)], logged: logged,
             request: request,
             readBlastRadius: { source, _ throws(EndpointError) in
                 // Called only to throw if the exchange cannot be tailed.
                 _ = try await TailPlan.read(order, at: source.endpoint)
                 return BlastRadius { _ in
-                    [
+                    guard order.takesUnroutable else { return ["A temporary queue gets copies of the messages."] }
+                    return [
                         "While the tail runs, the messages that it matches count as routed, even if no queue gets them."
                     ]
                 }

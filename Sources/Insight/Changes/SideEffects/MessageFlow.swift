@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenTopology
 
 /// Follows messages into their queues, and from each queue that overflows to the next.
@@ -98,6 +99,8 @@ struct MessageFlow {
     private mutating func deliver(
         _ batch: Batch, to id: QueueID, isExact: Bool, in changed: ChangedTopology, _ effects: inout SideEffects
     ) throws(Part) {
+        // What the queue of a tail drops is only a copy.
+        guard !id.name.hasPrefix(TailOrder.queuePrefix) else { return }
         var refusedCount = 0
         if let rules = try changed.rules(of: id), rules.limitsLength, let queue = try changed.countedQueue(id) {
             if rules.refusesWhenFull {

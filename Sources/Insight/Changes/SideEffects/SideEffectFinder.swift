@@ -74,9 +74,9 @@ struct SideEffectFinder {
             try remove(bindingsOfExchange)
         case .bind(let binding): edits.newBindings.append(binding)
         case .unbind(let binding): try unbind(binding)
-        case .publish(let exchange, let key): publish(1, to: exchange, key: key)
+        case .publish(let exchange, let key, let count): publish(count, to: exchange, key: key)
         case .move(let order, let target): moves.append((order, target))
-        case .tail(let order): if order.takesUnroutable { warn(.unroutableTaken, of: order.exchange.name) }
+        case .tail(let order): if order.takesUnroutable { warn(.unroutableTaken, of: order.target.name) }
         case .setPolicy(let policy): edits.policies[.init(id: policy.id, isOperator: policy.isOperator)] = policy
         // A stored nil marks the policy as cleared. Assigning a plain nil would remove the entry.
         case .clearPolicy(let id, let isOperator): edits.policies[.init(id: id, isOperator: isOperator)] = .some(nil)
