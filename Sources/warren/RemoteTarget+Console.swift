@@ -18,6 +18,7 @@ extension RemoteTarget {
         settings.lock = lock
         settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
         settings.allowsCopies = context?.allowsCopies ?? true
+        settings.decodeCommand = context?.decodeCommand
         settings.queues.vhost = vhost
         settings.diagnosis = diagnosisOptions
         if let patience = display.patience { settings.diagnosis.patience = patience }

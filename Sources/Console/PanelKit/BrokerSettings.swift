@@ -1,4 +1,5 @@
 package import WarrenChanges
+package import WarrenConfig
 package import WarrenManagementModel
 
 /// The settings from the command line and the configuration that panels need to know about a broker.
@@ -22,6 +23,8 @@ package struct BrokerSettings: Sendable {
     /// The name under which this broker's safety copies are stored; nil to use the broker's name. Set it if that name
     /// does not identify the broker uniquely.
     package var copiesOwner: String?
+    /// The context's command that turns the body of a message into text.
+    package var decodeCommand: UserCommand?
 
     package init() {}
 }

@@ -25,6 +25,13 @@ extension Form {
         return arguments
     }
 
+    /// Reads one `name=value` pair from a command line, in which any value may contain spaces.
+    package static func argument(_ pair: String, field: FieldKey) throws(Problem) -> (name: String, value: JSONValue) {
+        let name = try argumentName(startOf: pair[...], field: field)
+        let valueText = String(pair.dropFirst(name.count + "=".count))
+        return (name, try checkedValue(valueText, of: name, field: field, known: KnownSettings()))
+    }
+
     /// The name of the `name=value` pair with which `text` begins.
     private static func argumentName(startOf text: Substring, field: FieldKey) throws(Problem) -> String {
         let name = String(text.prefix { $0 != "=" && $0 != " " })

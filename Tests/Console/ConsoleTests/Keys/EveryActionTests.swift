@@ -74,7 +74,8 @@ struct ActionCheck {
         case .declareQueue, .declareExchange, .bind, .publish, .browse, .move, .setPolicy, .editPolicy: checkForm()
         case .purgeQueue, .deleteQueue, .deleteExchange, .closeConnection, .clearPolicy, .convert: checkConfirmation()
         case _ where Self.administration[action] != nil: try checkAdministration()
-        case .tail, .readStream, .filterMessages, .bodyFormat, .previousMessage, .nextMessage, .changeReading,
+        case .tail, .tailQueue, .readStream, .filterMessages, .bodyFormat, .previousMessage, .nextMessage,
+            .changeReading,
             .readAgain:
             try checkReading()
         case .switchToGroups, .groupBy, .markMessage, .markMessages, .moveMessages, .dropMessages, .saveMessages,

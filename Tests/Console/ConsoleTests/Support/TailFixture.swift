@@ -15,7 +15,8 @@ import WarrenTerminal
 enum TailFixture {
     static let orders = ObjectID(vhost: "/", name: "orders")
     static let events = QueueID(vhost: "/", name: "events")
-    static let status = TailStatus(plan: TailPlan(bindings: [.init(key: "*.eu.#"), .init(key: "*.us.#")]))
+    static let status = TailStatus(
+        plan: TailPlan(bindings: Set(["*.eu.#", "*.us.#"].map { .init(exchange: "orders", key: $0) })))
 
     static func message(_ number: Int, body: String? = nil, offset: Int? = nil) -> ReadMessage {
         var message = ReadMessage(
@@ -176,6 +177,9 @@ extension ActionCheck {
         case .tail:
             _ = press(after: ["3", "G"])
             #expect(state.form?.title == "Tail \(state.targetExchange?.name ?? "")")
+        case .tailQueue:
+            _ = press(after: ["2"])
+            #expect(state.form?.title == "Tail invoices")
         case .readStream:
             _ = press(after: ":streams".map(Key.character) + [.enter])
             #expect(state.form?.title == "Browse the stream events")

@@ -3,6 +3,7 @@ import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
@@ -127,27 +128,47 @@ extension Form {
                 .lines(.body, earlier: bodies), .flag(.persistent, true),
                 .suggestion(.contentType, "text/plain").completing(.fixed(["application/json", "text/plain"])),
                 .text(.headers).hint("name=value pairs, separated by spaces"),
+                .text(.replyTo).completing(.queues(in: exchange.vhost)).hint("the queue for the reply to a request"),
+                .text(.correlationID).hint("a text that the reply will repeat"),
+                .text(.properties).completing(.fixed(otherProperties.map { $0 + "=" }, areWords: true))
+                    .hint("name=value pairs, such as priority=5 expiration=60000"),
             ], at: now
         ) { fields throws(Problem) in
             try check(key: fields[.routingKey].text, field: .routingKey)
             if exchange.name.isEmpty, fields[.routingKey].text.isEmpty {
                 throw Problem(.routingKey, "enter the queue's name as the key")
             }
-            return .publish(exchange, try outgoingMessage(from: fields))
+            let body = Array(fields[.body].text.utf8)
+            let properties = try properties(in: fields).json
+            return .publish(
+                exchange, OutgoingMessage(routingKey: fields[.routingKey].text, payload: body, properties: properties))
+        }.about { fields in
+            ((try? properties(in: fields))?.headerWarnings ?? []).map { $0 + "." }
         }
     }
 
-    private static func outgoingMessage(from fields: [Field]) throws(Problem) -> OutgoingMessage {
-        // AMQP sends the content type as a short string.
-        if fields[.contentType].text.utf8.count > 255 {
-            throw Problem(.contentType, "a content type has at most 255 bytes")
+    /// The properties that have fields of their own in the publish form.
+    private static let propertyFields: KeyValuePairs<FieldKey, String> = [
+        .contentType: "content_type", .replyTo: "reply_to", .correlationID: "correlation_id",
+    ]
+
+    private static let otherProperties = OutgoingProperties.names.filter { name in
+        name != "delivery_mode" && !propertyFields.contains { $0.value == name }
+    }
+
+    private static func properties(in fields: [Field]) throws(Problem) -> OutgoingProperties {
+        var settings = propertyFields.map { (field: $0.key, name: $0.value, text: fields[$0.key].text) }
+            .filter { !$0.text.isEmpty }
+        for (name, value) in try arguments(fields[.properties].text, field: .properties).sorted(by: { $0.key < $1.key })
+        {
+            settings.append((.properties, name, value.stringValue ?? value.json))
         }
-        var properties: [String: JSONValue] = ["delivery_mode": .integer(fields[.persistent].isOn ? 2 : 1)]
-        if !fields[.contentType].text.isEmpty { properties["content_type"] = .string(fields[.contentType].text) }
+        var properties = OutgoingProperties(isPersistent: fields[.persistent].isOn)
+        for (field, name, text) in settings {
+            do { try properties.set(name, to: text) } catch { throw Problem(field, error.text) }
+        }
         let headers = try arguments(fields[.headers].text, field: .headers)
-        if !headers.isEmpty { properties["headers"] = .object(headers) }
-        return OutgoingMessage(
-            routingKey: fields[.routingKey].text, payload: Array(fields[.body].text.utf8),
-            properties: properties)
+        do { try properties.setHeaders(headers) } catch { throw Problem(.headers, error.text) }
+        return properties
     }
 }

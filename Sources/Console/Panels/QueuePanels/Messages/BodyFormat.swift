@@ -16,6 +16,13 @@ struct ShownBody: Sendable {
         encoding = unpacked?.encoding
     }
 
+    /// What the context's `decode_command` has printed.
+    init(decoded output: [UInt8]) {
+        bytes = Array(output.prefix(ReadMessage.keptBytes))
+        isCut = bytes.count < output.count
+        encoding = nil
+    }
+
     /// The body as text; nil if it is binary.
     var text: String? { Self.text(bytes[...], isCut: isCut) }
 
@@ -50,12 +57,15 @@ enum BodyFormat: String, CaseIterable, Sendable {
     case json = "JSON"
     case text
     case hex
+    /// The output of the context's `decode_command`.
+    case decoded
 
     /// The formats that suit a body, the best first. The content type is ignored, because it is often missing or wrong.
-    static func fitting(_ body: ShownBody) -> [BodyFormat] {
-        guard let text = body.text else { return [.hex, .text] }
+    static func fitting(_ body: ShownBody, hasDecoder: Bool = false) -> [BodyFormat] {
+        let decoded: [BodyFormat] = hasDecoder ? [.decoded] : []
+        guard let text = body.text else { return decoded + [.hex, .text] }
         let isJSON = JSONLayout.lines(text, isCut: body.isCut) != nil
-        return isJSON ? [.json, .text, .hex] : [.text, .hex]
+        return (isJSON ? [.json, .text, .hex] : [.text, .hex]) + decoded
     }
 
     /// The body in lines. Only the hex format depends on the width.
@@ -63,7 +73,7 @@ enum BodyFormat: String, CaseIterable, Sendable {
         let text = body.text ?? String(decoding: body.bytes, as: UTF8.self)
         switch self {
         case .hex: return Self.hexLines(body.bytes, width: width)
-        case .json:
+        case .json, .decoded:
             guard let lines = JSONLayout.lines(text, isCut: body.isCut) else { fallthrough }
             return lines.map(Self.colored)
         case .text:

@@ -6,7 +6,7 @@ package import WarrenMessagesModel
 package import WarrenPanelKit
 
 /// The state of one reading, as the Messages panel shows it. A reading is a session that gets messages from a queue, a
-/// stream, a file or the tail of an exchange.
+/// stream, a file or a tail.
 package struct MessageFeed: Sendable {
     /// Held messages go back to their queue if no key is pressed for this long.
     static let idleTime: Duration = .seconds(120)
@@ -47,6 +47,8 @@ package struct MessageFeed: Sendable {
     var format: BodyFormat?
     /// The laid-out lines of the selected message, for the full view or the preview under the list.
     package var page: MessagePage?
+    /// The message whose body was last given to the context's `decode_command`, and what came of it.
+    var decoding: BodyDecoding?
 
     init(_ order: ReadOrder, _ ticket: Ticket, filter: MessageSelection, at now: Duration) {
         self.order = order
@@ -66,6 +68,8 @@ package struct MessageFeed: Sendable {
     package var isActive: Bool { phase == .beginning || phase == .running }
 
     var isTail: Bool { if case .tail = order { true } else { false } }
+
+    var isTailOfExchange: Bool { if case .tail(let order) = order { order.source == .exchange } else { false } }
 
     package var isQueue: Bool { if case .queue = order { true } else { false } }
 
@@ -95,13 +99,16 @@ package struct MessageFeed: Sendable {
     }
 
     /// Lays out the selected message in ``page``, unless the message, the width and the format are unchanged.
-    mutating func updatePage(width: Int, clock: LocalClock) {
+    mutating func updatePage(width: Int, clock: LocalClock, hasDecoder: Bool = false) {
         guard let entry = log.selected else {
             page = nil
             openMessageTopLine = nil
             return
         }
-        let source = MessagePage.Source(number: entry.number, width: width, format: format)
+        var source = MessagePage.Source(number: entry.number, width: width, format: format)
+        if hasDecoder, openMessageTopLine != nil {
+            source.decoded = decoding?.number == entry.number ? decoding?.outcome : .pending
+        }
         if page?.source != source { page = MessagePage(entry.message, source, clock: clock) }
     }
 }
@@ -112,7 +119,7 @@ extension MessageFeed {
     /// Names the source of the messages, such as "tail of orders, key order.*".
     package var title: String {
         switch order {
-        case .tail(let order): "tail of \(order.exchange.name)" + (order.key.isEmpty ? "" : ", key \(order.key)")
+        case .tail(let order): "tail of \(order.target.name)" + (order.key.isEmpty ? "" : ", key \(order.key)")
         case .stream(let id, _): "stream \(id.name)" + (offsets.map { ", offsets \($0.first) to \($0.latest)" } ?? "")
         case .queue(let id, _, _, _): "queue \(id.name)"
         case .file(let path, _, _): "file " + path.split(separator: "/").suffix(1).joined()
@@ -140,7 +147,7 @@ extension MessageFeed {
             parts.append(("\(log.rows.count.grouped) match /\(log.filter.text)", .key))
         }
         if isActive, let tail, tail.waiting > 0 { parts.append(("\(tail.waiting.grouped) waiting", .warning)) }
-        if case .tail(let order) = order { parts.append(("limit \(order.rate)/s", .dim)) }
+        if case .tail(let order) = order, let rate = order.rate { parts.append(("limit \(rate)/s", .dim)) }
         if !isQueue, log.keptCount < log.receivedCount { parts.append(("\(log.keptCount.grouped) kept", .dim)) }
         return parts
     }
@@ -242,8 +249,15 @@ extension MessageFeed {
             return RowDescription(text: text, role: .warning)
         }
         let bindingCount = tail?.plan.bindings.count ?? 0
-        let skippedBindingCount = tail?.plan.uncopiedBindingCount ?? 0
-        let skippedNote = skippedBindingCount == 0 ? nil : "Messages that go only to other exchanges are not shown."
+        let skippedNote = tail?.plan.blindSpot(of: order)
+        if order.source == .queue {
+            let text =
+                bindingCount == 0
+                ? "The queue has no binding that can be copied."
+                : "Copies of what reaches the queue (\(bindingCount.counting("binding")))."
+            let missesMuch = bindingCount == 0 || tail?.plan.uncopiedExchanges.isEmpty == false
+            return RowDescription(text: "\(text) \(skippedNote ?? "")", role: missesMuch ? .warning : .dim)
+        }
         guard bindingCount > 0 else {
             let cause = "No queue is bound\(order.key.isEmpty ? "" : " with this key"), so nothing is copied."
             return RowDescription(
@@ -252,6 +266,6 @@ extension MessageFeed {
         let bindings = bindingCount.counting("binding")
         return RowDescription(
             text: "Copies of the messages that reach a queue (\(bindings)). \(skippedNote ?? "Routing is unchanged.")",
-            role: skippedBindingCount == 0 ? .dim : .warning)
+            role: skippedNote == nil ? .dim : .warning)
     }
 }

@@ -14,6 +14,8 @@ package struct MessagePage: Sendable {
         package var width: Int
         /// The format that the user chose; nil for the best one.
         var format: BodyFormat?
+        /// Nil unless the message is open, and the context has a `decode_command`.
+        var decoded: BodyDecoding.Outcome?
     }
 
     /// The maximum number of headers that are shown, and of characters in each value.
@@ -36,7 +38,7 @@ package struct MessagePage: Sendable {
     /// that dead-lettering added.
     init(_ message: ReadMessage, _ source: Source, clock localClock: LocalClock) {
         let body = ShownBody(message)
-        let formats = BodyFormat.fitting(body)
+        let formats = BodyFormat.fitting(body, hasDecoder: source.decoded != nil)
         self.source = source
         self.formats = formats
         format = formats.first { $0 == source.format } ?? formats[0]
@@ -128,6 +130,17 @@ package struct MessagePage: Sendable {
         let encodingNote = body.encoding.map { ", \($0), unpacked" } ?? ""
         lines.append([])
         add([("BODY  \(names)", .header), ("  \(size.counting("byte"))\(encodingNote)", .dim)])
+        guard format == .decoded, let decoded = source.decoded else { return add(body, as: format) }
+        switch decoded {
+        case .pending: add([("decoding …", .dim)])
+        case .output(let output): add(ShownBody(decoded: output), as: .decoded)
+        case .failure(let reason):
+            add([("decode_command: \(reason)", .warning)])
+            add(body, as: .hex)
+        }
+    }
+
+    private mutating func add(_ body: ShownBody, as format: BodyFormat) {
         for line in format.lines(body, width: source.width) { add(line, isProse: false) }
         if body.isCut { add([("… only the first \(body.bytes.count.grouped) bytes are shown", .warning)]) }
     }

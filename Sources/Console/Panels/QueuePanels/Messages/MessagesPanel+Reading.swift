@@ -20,7 +20,7 @@ extension PanelContext {
         return [MessagesPanel.change { $0.feed = newFeed }, .show(.messages)]
     }
 
-    /// Starts tailing an exchange. It asks for confirmation first if the tail includes unroutable messages, because
+    /// Starts a tail. It asks for confirmation first if the tail includes unroutable messages, because
     /// publishers then no longer get those back.
     func tail(_ order: TailOrder) -> [PanelEffect] {
         let consoleOrder = ConsoleOrder.tail(order, newTicket)
@@ -172,6 +172,7 @@ extension MessagesPanel {
         let needsMore = updatedFeed.phase == .running && !updatedFeed.isAwaitingBatch && updatedFeed.log.hasRoom
         if needsMore { updatedFeed.isAwaitingBatch = true }
         return (needsMore ? [.read(.more(updatedFeed.ticket))] : []) + updatedFeed.advanceSendBack(state)
+            + updatedFeed.decodeOpenMessage(state)
     }
 
     /// When the user last used the feed's messages, for the idle timeout; zero if they are not in use now. A running
@@ -189,7 +190,8 @@ extension MessagesPanel {
         feed.log.top = layout.top(of: feed.log)
         if feed.openMessageTopLine != nil || layout.preview != nil {
             feed.updatePage(
-                width: layout.pageWidth(isOpen: feed.openMessageTopLine != nil, in: state.panelSize), clock: state.clock
+                width: layout.pageWidth(isOpen: feed.openMessageTopLine != nil, in: state.panelSize),
+                clock: state.clock, hasDecoder: state.broker.decodeCommand != nil
             )
         }
         let maxScrollPosition = max(0, (feed.page?.lines.count ?? 0) - layout.page.count)

@@ -78,7 +78,7 @@ extension Action {
 
     static let bodyFormat = Action(
         name: "body-format", defaultKeys: ["d"], label: "JSON/text/hex",
-        description: "switch the body format: JSON, text, hex",
+        description: "switch the body format: JSON, text, hex, decoded",
         group: .list, needsSelection: true, needs: [.shownMessage], footerRank: 3,
         run: MessageFeed.changing { feed in
             guard let page = feed.page, let index = page.formats.firstIndex(of: page.format) else { return }
@@ -157,7 +157,7 @@ extension Precondition {
 }
 
 extension ConsoleOrder {
-    /// Begins a tail of an exchange. The order is complete once the temporary queue is bound, but the tail
+    /// Begins a tail. The order is complete once the temporary queue is bound, but the tail
     /// continues. `ticket` identifies the ``MessageFeed`` that receives the messages.
     static func tail(_ order: TailOrder, _ ticket: Ticket) -> ConsoleOrder {
         let work: ChangeOrder.Work = { context throws(EndpointError) in

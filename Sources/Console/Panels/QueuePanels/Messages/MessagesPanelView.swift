@@ -145,7 +145,7 @@ enum MessagesPanelView {
         // Draw the charts below those rows. What remains is the area for the message.
         let area = RelatedObjects.fill(preview, under: neededRows, state, &canvas) {
             RelatedObjects(
-                charts: feed.isTail
+                charts: feed.isTailOfExchange
                     ? ExchangesPanel.charts(.exchange(id), state.monitor) : QueueCharts.all(.queue(id), state.monitor))
         }
         let moreHint = neededRows > area.rows ? "\(state.keyName(of: .open)) shows all" : nil

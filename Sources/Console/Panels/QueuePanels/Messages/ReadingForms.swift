@@ -7,28 +7,35 @@ import WarrenMessagesModel
 package import WarrenPanelKit
 
 extension Form {
-    /// Asks how to tail an exchange; the fields start with the values of `order`.
+    /// Asks how to tail an exchange or a queue; the fields start with the values of `order`.
     static func tail(_ order: TailOrder, at now: Duration) -> Form {
         let rates = "\(TailOrder.rates.lowerBound) to \(TailOrder.rates.upperBound)"
-        let fields: [Field] = [
+        let rateField = Field.suggestion(.rate, "\(order.rate ?? TailOrder.defaultRate)")
+            .hint("At most this many, \(rates). The others are skipped.")
+        let exchangeFields: [Field] = [
             .text(.routingKey, order.key).hint(
                 "Empty: all messages that reach a queue. Or a routing key; on a topic exchange a pattern, with * for "
                     + "one word and # for any number. A temporary queue gets copies; consumers lose nothing."),
-            .suggestion(.rate, "\(order.rate)").hint("At most this many, \(rates). The others are skipped."),
+            rateField,
             .flag(.unroutable, order.takesUnroutable).hint(
                 "Also show messages that reach no queue. This changes routing: publishers no longer get them back."),
         ]
-        return .withNextStep("Tail \(order.exchange.name)", verb: "Tail", fields: fields, at: now) {
-            fields throws(Problem) in
+        let isOfQueue = order.source == .queue
+        let form = Form.withNextStep(
+            "Tail \(order.target.name)", verb: "Tail", fields: isOfQueue ? [rateField] : exchangeFields, at: now
+        ) { fields throws(Problem) in
             try check(key: fields[.routingKey].text, field: .routingKey)
             guard let rate = Int(fields[.rate].text), TailOrder.rates.contains(rate) else {
                 throw Problem(.rate, "the limit is a number from \(rates)")
             }
+            if isOfQueue { return { $0.tail(TailOrder(queue: order.target, rate: rate)) } }
             let order = TailOrder(
-                exchange: order.exchange, key: fields[.routingKey].text, takesUnroutable: fields[.unroutable].isOn,
+                exchange: order.target, key: fields[.routingKey].text, takesUnroutable: fields[.unroutable].isOn,
                 rate: rate)
             return { $0.tail(order) }
         }.overAMQP
+        guard isOfQueue else { return form }
+        return form.about("Shows copies of the messages that reach the queue from now on. Nothing is taken from it.")
     }
 
     /// Asks where to begin to read a stream.
