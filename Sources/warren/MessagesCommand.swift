@@ -13,13 +13,13 @@ import WarrenRemote
 /// `warren messages`: saves, restores and moves the messages of a queue, for scripts.
 struct MessagesCommand: Subcommand {
     static let configuration = CommandConfiguration(
-        commandName: "messages", abstract: "Save, restore or move messages; convert queues.",
+        commandName: "messages", abstract: "Publish, tail, save, restore or move messages; convert queues.",
         discussion:
             """
             A message leaves its queue only once it is safe at its target. Exits with 1 if any selected message was not \
             moved, or if the broker may have dropped one that was put back.
             """,
-        subcommands: [Save.self, Restore.self, Move.self, Convert.self])
+        subcommands: [Publish.self, Tail.self, Save.self, Restore.self, Move.self, Convert.self])
     static let helpPage = HelpPage(examples: [
         "warren messages move localhost orders.dlq --to-origin": "send dead letters back"
     ])
@@ -97,6 +97,9 @@ struct MessagesCommand: Subcommand {
             // Standard input may hold different messages on each run, so never resume an earlier restore from it.
             let fromLine = fromLine ?? (names[0] == StandardStream.name ? 1 : nil)
             let savedFrom = try sourceQueue(ofFile: file, atLine: fromLine ?? 1)
+            if queue == nil, savedFrom.name.isEmpty {
+                throw Failure("QUEUE is missing; these messages were not saved from a queue", .usage)
+            }
             if options.consent.dryRun { try checkLines(ofFile: file, from: fromLine ?? 1) }
 
             // As a precaution, the restore stops if the file mixes messages from several queues or vhosts. Naming the

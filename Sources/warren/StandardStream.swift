@@ -13,6 +13,12 @@ enum StandardStream {
     /// unlinked temporary file, which then replaces it.
     static func path(toRead file: String) throws(Failure) -> String {
         guard file == name else { return file }
+        try replaceWithCopy(STDIN_FILENO, named: "standard input")
+        return inputPath
+    }
+
+    /// Reads a descriptor to its end, and makes it refer to the beginning of an unlinked copy.
+    static func replaceWithCopy(_ descriptor: Int32, named input: String) throws(Failure) {
         let directory = try TemporaryDirectory()
         let copy = directory.url.appending(path: "input")
         do {
@@ -23,12 +29,12 @@ enum StandardStream {
                 try Data().write(to: copy)
                 handle = try FileHandle(forUpdating: copy)
             }
-            try transfer(from: .standardInput, to: handle)
-            guard dup2(handle.fileDescriptor, STDIN_FILENO) >= 0 else { throw POSIXError(.EBADF) }
+            try transfer(from: FileHandle(fileDescriptor: descriptor), to: handle)
+            try handle.seek(toOffset: 0)
+            guard dup2(handle.fileDescriptor, descriptor) >= 0 else { throw POSIXError(.EBADF) }
         } catch {
-            throw Failure("standard input cannot be copied to a temporary file: \(error.systemReason)", .ioError)
+            throw Failure("\(input) cannot be copied to a temporary file: \(error.systemReason)", .ioError)
         }
-        return inputPath
     }
 
     /// Calls `write` with the path of a temporary file, and then copies that file to standard output. If `write`
