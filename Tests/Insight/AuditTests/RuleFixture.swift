@@ -86,6 +86,16 @@ struct RuleFixture: Sendable {
             let name = isWeak ? "warren.reading.1f" : "unlimited"
             try await plot.policy(["delivery-limit": 1_000_000_000], named: name)
         },
+        RuleFixture(rule: .driftedPolicy) { plot, isWeak in
+            try await plot.quorum("q")
+            let copied: [String: JSONValue] = ["overflow": "reject-publish", "max-length-bytes": 1_000_000]
+            try await plot.policy(isWeak ? copied.merging(["max-length-bytes": 2_000_000]) { $1 } : copied)
+            let definition = copied.merging(["max-length": 500]) { $1 }
+            try await plot.endpoint.setPolicy(
+                PolicyInfo(
+                    vhost: plot.vhost, name: "q", pattern: "^q$(?#copy except max-length)", appliesTo: "queues",
+                    priority: 1, definition: definition))
+        },
         RuleFixture(rule: .queueExpiry) { plot, isWeak in
             try await plot.quorum("q", isWeak ? ["x-expires": 3_600_000] : [:])
         },

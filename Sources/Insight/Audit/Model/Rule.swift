@@ -21,6 +21,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     case autoDeleteQueue = "auto-delete-queue"
     case queueExpiry = "queue-expiry"
     case readingPolicy = "reading-policy"
+    case driftedPolicy = "drifted-policy"
     case dropHead = "drop-head"
     case messageExpiry = "message-expiry"
     case deliveryLimit = "delivery-limit"
@@ -71,6 +72,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .autoDeleteQueue: "A durable queue is deleted with its last consumer."
         case .queueExpiry: "A durable queue is deleted when it is not used."
         case .readingPolicy: "A policy with which Warren lifted a delivery limit is still in force."
+        case .driftedPolicy: "A queue's copy of a shared policy has missed a change of that policy."
         case .dropHead: "A full queue drops its oldest messages."
         case .messageExpiry: "Messages expire without a dead-letter exchange."
         case .deliveryLimit: "A quorum queue has a delivery limit and no dead-letter exchange."
@@ -107,7 +109,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
             .forwardingUnconfirmed:
             .confirms
         case .transientExchange, .transientQueue, .transientMessages, .autoDeleteQueue, .queueExpiry, .readingPolicy,
-            .dropHead,
+            .driftedPolicy, .dropHead,
             .messageExpiry, .deadLetterMissing, .deadLetterUnroutable, .deadLetterCycle, .deadLetterUnsafe,
             .backlogDeleted, .brokenBinding, .selectorLost:
             .durability

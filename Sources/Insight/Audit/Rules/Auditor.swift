@@ -12,6 +12,8 @@ struct Auditor {
     /// Only their dead-letter keys are kept, because a key that the queue's type does not support would prevent a
     /// match.
     let deadLetterPolicies: PolicyIndex
+    /// The policies that would apply if no queue had a copy of its own; nil if there is no such copy.
+    let sharedPolicies: PolicyIndex?
     let routing: RoutingTable
     let queues: [AuditedQueue]
     let queuesByID: [QueueID: AuditedQueue]
@@ -35,6 +37,9 @@ struct Auditor {
         self.policies = policies
         deadLetterPolicies = PolicyIndex(
             snapshot.policies.compactMap(Self.reducedToDeadLetterKeys), on: snapshot.broker)
+        let originals = snapshot.policies.filter { $0.ownKeys == nil && !ReadingPolicy.isName($0.name) }
+        let hasCopies = snapshot.policies.contains { $0.ownKeys != nil }
+        sharedPolicies = hasCopies ? PolicyIndex(originals, on: snapshot.broker) : nil
         if snapshot.isLive { Self.findCostlyPatterns(in: policies, byMatching: snapshot) }
 
         routing = RoutingTable(
@@ -80,7 +85,7 @@ struct Auditor {
             findingsByQueue[queue.id] =
                 lifetimeFindings(for: queue) + limitFindings(for: queue, deadLettersFrom: sources[queue.id] ?? [])
                 + retryFindings(for: queue) + refusalFindings(for: queue, deadLettersFrom: sources[queue.id] ?? [])
-                + discardFindings(for: queue) + replicaFindings(for: queue)
+                + discardFindings(for: queue) + replicaFindings(for: queue) + driftFindings(for: queue)
         }
         var allFindings = publisherFindings + exchangeFindings + leaderFindings + forwarderFindings
         allFindings += brokenBindingFindings + clusterSizeFindings
