@@ -59,6 +59,12 @@ extension MessagesCommand {
             }
             try await changes.carryOut(
                 plans, areCurrent: options.yes, risk: "run the command again to finish the conversion")
+            if let rebuilt = plans.first(where: \.radius.effects.isRebuild) {
+                let name = rebuilt.order.target.name
+                throw Failure(
+                    "\(name) was not converted, because its rebuild had to be finished first; run the command again",
+                    .no)
+            }
         }
 
         private func order(for name: String, on target: RemoteTarget, _ changes: ShellChanges) -> ChangeOrder {

@@ -10,8 +10,8 @@ package enum BrokerOperation: Sendable {
     case declareQueue(QueueID, QueueSettings)
     case purgeQueue(QueueID)
     case deleteQueue(QueueID)
-    /// Replaces a classic queue with a quorum queue.
-    case convertQueue(QueueID)
+    /// Replaces a classic queue with a quorum queue or, with a ``Rebuild``, a queue with one that has other arguments.
+    case convertQueue(QueueID, Rebuild? = nil)
     case declareExchange(ObjectID, ExchangeSettings)
     case deleteExchange(ObjectID)
     case bind(BindingInfo)
@@ -43,4 +43,8 @@ package enum BrokerOperation: Sendable {
     /// Starts a drill or the probe, which use only queues of their own.
     case testTraffic
     case endTestTraffic
+}
+
+extension PolicyChange {
+    var operation: BrokerOperation { new.map { .setPolicy($0) } ?? .clearPolicy(id, isOperator: false) }
 }

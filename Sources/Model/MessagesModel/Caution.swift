@@ -21,6 +21,9 @@ package struct Caution: Hashable, Sendable {
         case deliveryLimit(Int, isDeadLettered: Bool), expiry(Int)
         case momentWithoutQueue(deadLetterSources: [String])
 
+        /// An edit gives a shared policy a key that these types of queue lack.
+        case policyStopsApplying(to: [QueueType])
+
         /// Another client has changed these settings of a form's object, or has deleted it (nil).
         case changedByOthers([String: JSONValue]?)
     }

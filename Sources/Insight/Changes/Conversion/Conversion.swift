@@ -3,11 +3,12 @@ package import WarrenManagementModel
 package import WarrenMessagesModel
 import WarrenTopology
 
-/// Replaces a classic queue with a quorum queue of the same name.
+/// Replaces a queue with a new one of the same name: a classic queue with a quorum queue or, in a ``Rebuild``, a queue
+/// with one that has other arguments.
 ///
-/// The messages and bindings are moved to a temporary queue. The empty classic queue is then deleted, and the messages
-/// and bindings are moved to the new quorum queue ("the way back"). A rollback moves them back to a classic queue
-/// instead.
+/// The messages and bindings are moved to a temporary queue. The empty original queue is then deleted, and the messages
+/// and bindings are moved to the new queue ("the way back"). A rollback moves them back to a queue with the original
+/// settings instead.
 ///
 /// The messages reach the temporary queue through a temporary fanout exchange, with their original exchange saved in a
 /// header. On the way back they are routed as in any move to a queue (``MoveRouter``), so no message ends up with the
@@ -18,15 +19,28 @@ import WarrenTopology
 ///
 /// | Temporary queue | The queue | The exchange is bound to it | What is left to do |
 /// | --- | --- | --- | --- |
-/// | missing | classic | no | everything |
-/// | exists | classic | no | empty and delete the queue, then as below |
-/// | exists | missing | no | declare the quorum queue, then as below |
-/// | exists | quorum | either | the way back |
-/// | exists | classic | yes | the way back, as a rollback |
+/// | missing | original | no | everything |
+/// | exists | original | no | empty and delete the queue, then as below |
+/// | exists | missing | no | declare the new queue, then as below |
+/// | exists | new | either | the way back |
+/// | exists | original | yes | the way back, as a rollback |
 package struct Conversion {
     package typealias Endpoint = any Inspecting & Administering
     /// A progress callback. It receives the move that is running now, and that move's counts so far.
     package typealias Report = @Sendable (MoveOrder, MoveTally) -> Void
+
+    /// What a run is meant to do.
+    package enum Aim: Sendable {
+        /// Makes the queue a quorum queue, or finishes what was interrupted.
+        case quorumQueue
+        case rebuild(Rebuild)
+        /// Finishes what was interrupted, and begins nothing.
+        case finish
+
+        var rebuild: Rebuild? { if case .rebuild(let rebuild) = self { rebuild } else { nil } }
+    }
+
+    static let nothingToFinish = "another process has finished it"
 
     /// How long Warren waits for clients to stop, or for a queue to be reported as empty. RabbitMQ reports a publisher
     /// for up to 10 s after its last message.
@@ -63,17 +77,20 @@ package struct Conversion {
     /// Cancelling the task leaves the conversion unfinished.
     /// - Throws: Only if nothing was changed. A later failure is reported in the result instead.
     package static func run(
-        _ order: MoveOrder, at endpoint: Endpoint, by mover: any QueueLocking, report: @escaping Report
+        _ order: MoveOrder, aim: Aim = .quorumQueue, at endpoint: Endpoint, by mover: any QueueLocking,
+        report: @escaping Report
     ) async throws(EndpointError) -> ConversionResult {
         let names = ConversionNames(order.from)
         let lock = try await mover.lock(names.lock, at: endpoint)
         let outcome: Result<ConversionResult, EndpointError>
         do throws(EndpointError) {
-            let planResults = try await ConversionPlan.read([names.queue], at: endpoint)
+            let rebuilds = aim.rebuild.map { [names.queue: $0] } ?? [:]
+            let planResults = try await ConversionPlan.read([names.queue], rebuilds: rebuilds, at: endpoint)
             let plan = try planResults[0].get()
+            if case .finish = aim, plan.stage != .interrupted { throw .conversion(nothingToFinish) }
             var conversion = Conversion(
                 plan: plan, template: order, endpoint: endpoint, mover: mover, lock: lock, report: report,
-                result: ConversionResult(names: names))
+                result: ConversionResult(names: names, isRebuild: plan.record.rebuild != nil))
             outcome = .success(try await conversion.run())
         } catch {
             outcome = .failure(error)
@@ -98,9 +115,9 @@ package struct Conversion {
             try await declareTemporaryExchange()
             if let rollbackReason = try await replaceQueue() {
                 result.outcome = .rolledBack(rollbackReason)
-                try await restoreClassicQueue()
+                try await restoreOriginalQueue()
             }
-            // The way back is the same whether the queue is now a quorum queue or a classic one again.
+            // The way back is the same whether the queue now has its new settings or its old ones again.
             try await waitForConsumersToLeave(temporary)
             try await transfer(from: temporary, to: queue)
         } catch {
@@ -143,7 +160,7 @@ package struct Conversion {
     private func requireWayBack(hasMessages: Bool) async throws(EndpointError) {
         let mustKeepExchanges = hasMessages && !template.accepted.contains(.lostRoutes)
         let advice =
-            "so retries through a message's exchange would be lost; empty the queue first, or use --allow-readdressing"
+            "so retries through a message's exchange would be lost; empty the queue first, or use \(plan.readdressingOption)"
         if mustKeepExchanges, !plan.sharedExchanges.isEmpty {
             throw .conversion("\(Figures.some(plan.sharedExchanges)) may reach other queues too, \(advice)")
         }
@@ -217,46 +234,46 @@ package struct Conversion {
         try await endpoint.reader.existingQueue(id, with: .counts)
     }
 
-    /// Puts a quorum queue in the place of the classic one, unless an earlier run or a client has already done so.
-    /// - Returns: Nil if the quorum queue exists now, or else the reason why the conversion must be rolled back.
+    /// Puts the new queue in the place of the original one, unless an earlier run or a client has already done so.
+    /// - Returns: Nil if the new queue exists now, or else the reason why the conversion must be rolled back.
     private mutating func replaceQueue() async throws(EndpointError) -> String? {
         guard let existingQueue = try await findQueue(queue) else {
             return try await emptyAndRedeclareQueue(isAlreadyDeleted: true)
         }
         let isOnWayBack = try await hasBegunWayBack()
-        if existingQueue.type == .quorum {
+        if plan.record.isTarget(existingQueue) {
             // An earlier run added the policy before it began to move the messages back. So if the policy is missing
             // now, the user has cleared it on purpose, perhaps because the queue was full. Do not add it again.
             if isOnWayBack { return nil }
             // A client may have declared this queue and filled it. Check that its messages fit, because the policy's
             // length limit would drop the excess.
             try await plan.requireRoom(for: try await lock.count(queue.name).ready, at: endpoint)
-            try await addPolicy()
+            try await changePolicy()
             return nil
         }
-        // The queue is classic. Replace it only if it is still the one that the conversion was planned for.
+        // Replace the queue only if it is still the one that the conversion was planned for.
         if isOnWayBack { return "an earlier run had begun to roll back" }
         let isDurable = existingQueue.durable != false
         let wasRedeclared = existingQueue.arguments != plan.record.arguments || isDurable != plan.record.durable
-        if wasRedeclared { return Self.redeclaredReason }
+        if wasRedeclared { return redeclaredReason }
         return try await emptyAndRedeclareQueue(isAlreadyDeleted: false)
     }
 
-    /// Moves the classic queue's messages to the temporary queue and deletes it, unless it `isAlreadyDeleted`. Then
-    /// declares the quorum queue.
-    /// - Returns: Nil if the quorum queue exists now, or else the reason why the conversion must be rolled back.
+    /// Moves the original queue's messages to the temporary queue and deletes it, unless it `isAlreadyDeleted`. Then
+    /// declares the new queue.
+    /// - Returns: Nil if the new queue exists now, or else the reason why the conversion must be rolled back.
     private mutating func emptyAndRedeclareQueue(isAlreadyDeleted: Bool) async throws(EndpointError) -> String? {
         var isDeleted = isAlreadyDeleted
         do throws(EndpointError) {
             if isDeleted {
-                // `deleteClassicQueue` would have added the policy. It is not called on this path, so add it here.
-                try await addPolicy()
+                // `deleteOriginalQueue` would have added the policy. It is not called on this path, so add it here.
+                try await changePolicy()
             } else {
                 try await waitForConsumersToLeave(queue)
                 try await transfer(from: queue, to: temporary)
                 isDeleted = true
             }
-            try await endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: plan.record.quorum)
+            try await endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: plan.record.target)
             return nil
         } catch {
             // Roll back only after a definite refusal. After any other error, the broker's state is unknown.
@@ -265,12 +282,14 @@ package struct Conversion {
             default: throw error
             }
             guard isDeleted, let currentQueue = try await findQueue(queue) else { return error.reason }
-            // A client has declared the queue first. That is acceptable only if it is a quorum queue.
-            return currentQueue.type == .quorum ? nil : Self.redeclaredReason
+            // A client has declared the queue first. That is acceptable only if it has the new settings.
+            return plan.record.isTarget(currentQueue) ? nil : redeclaredReason
         }
     }
 
-    private static let redeclaredReason = "a client has declared it again as a classic queue"
+    private var redeclaredReason: String {
+        "a client has declared it again " + (result.isRebuild ? "without the new arguments" : "as a classic queue")
+    }
 
     /// Whether an earlier run has begun to move the messages back from the temporary queue. Its first step in that is
     /// to bind the temporary exchange to the original queue's name.
@@ -280,30 +299,46 @@ package struct Conversion {
         }
     }
 
-    private func policyExists(_ policy: PolicyInfo) async throws(EndpointError) -> Bool {
-        try await endpoint.reader.policies(in: policy.vhost).contains { $0.id == policy.id && !$0.isOperator }
+    private func currentPolicy(of change: PolicyChange) async throws(EndpointError) -> PolicyInfo? {
+        change.current(in: try await endpoint.reader.policies(in: queue.vhost))
     }
 
-    /// Adds the new queue's policy, if it needs one. A missing classic queue does not prove that an earlier run added
-    /// the policy, because the queue can also expire or be deleted by someone else.
-    private func addPolicy() async throws(EndpointError) {
-        if let policy = plan.record.policy, try await !policyExists(policy) { try await endpoint.setPolicy(policy) }
+    /// Sets a policy, or clears it if `policy` is nil.
+    private func replacePolicy(_ id: ObjectID, with policy: PolicyInfo?) async throws(EndpointError) {
+        guard let policy else { return try await endpoint.clearPolicy(vhost: id.vhost, name: id.name) }
+        // The policy of a rebuild may apply to other queues, which are not empty.
+        guard result.isRebuild else { return try await endpoint.setPolicy(policy) }
+        try await PolicyStaging(endpoint: endpoint).set(policy)
     }
 
-    /// Prepares a rollback: clears the policy that was added for the quorum queue, and declares the classic queue again
-    /// if it is missing.
-    private func restoreClassicQueue() async throws(EndpointError) {
-        if let policy = plan.record.policy, try await policyExists(policy) {
-            try await endpoint.clearPolicy(vhost: policy.vhost, name: policy.name)
+    /// Makes the change of a policy that the new queue needs, if there is one. A missing original queue does not prove
+    /// that an earlier run made it, because the queue can also expire or be deleted by someone else.
+    /// - Throws: `notBegun` if a rebuild would undo what another client has set.
+    private func changePolicy() async throws(EndpointError) {
+        guard let change = plan.record.policyChange else { return }
+        let current = try await currentPolicy(of: change)
+        if current == change.old {
+            try await replacePolicy(change.id, with: change.new)
+        } else if result.isRebuild, current != change.new {
+            throw .conversion("the policy \(change.id.name) has changed since the rebuild was planned")
+        }
+    }
+
+    /// Prepares a rollback: undoes the change of the policy, and declares the original queue again if it is missing.
+    private func restoreOriginalQueue() async throws(EndpointError) {
+        if let change = plan.record.policyChange {
+            let current = try await currentPolicy(of: change)
+            let wasChanged = result.isRebuild ? current == change.new : current != nil
+            if wasChanged { try await replacePolicy(change.id, with: change.old) }
         }
         if try await findQueue(queue) == nil {
-            try await endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: plan.record.classic)
+            try await endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: plan.record.original)
         }
     }
 
     // MARK: Messages and bindings
 
-    /// Moves the messages and the bindings from the classic queue to the temporary queue, or from the temporary queue
+    /// Moves the messages and the bindings from the original queue to the temporary queue, or from the temporary queue
     /// to the final one. Then deletes the empty source.
     private mutating func transfer(from source: QueueID, to target: QueueID) async throws(EndpointError) {
         try await bindTemporaryExchange(to: target)
@@ -316,7 +351,7 @@ package struct Conversion {
             try await moveBindings(from: source, to: target)
             result.late += try await moveReadyMessages(from: source)
             do throws(EndpointError) {
-                if source == queue { try await deleteClassicQueue() } else { try await deleteTemporaryQueue() }
+                if source == queue { try await deleteOriginalQueue() } else { try await deleteTemporaryQueue() }
                 return
             } catch .notBegun where attempt < Self.maxAttempts {
                 continue
@@ -402,31 +437,46 @@ package struct Conversion {
         return order
     }
 
-    /// Deletes the classic queue if it is empty. The quorum queue's policy is added beforehand, so that the very next
+    /// Deletes the original queue if it is empty. The new queue's policy is set beforehand, so that the very next
     /// request can declare that queue. This keeps the time without a queue short.
-    private func deleteClassicQueue() async throws(EndpointError) {
-        try await endpoint.reader.requireNoMessages(in: queue)
-        try await addPolicy()
-        try await endpoint.deleteQueue(vhost: queue.vhost, name: queue.name, ifEmpty: true, ifUnused: true)
+    private func deleteOriginalQueue() async throws(EndpointError) {
+        try await requireEmpty(queue, of: plan.record.originalType)
+        try await changePolicy()
+        try await deleteEmptyQueue(queue, of: plan.record.originalType)
     }
 
     /// Deletes the temporary queue and exchange once the queue is empty.
-    ///
-    /// A quorum queue does not support `if-empty`, and only its statistics count unacknowledged messages. So this first
-    /// waits for statistics that are newer than the last move.
     private func deleteTemporaryQueue() async throws(EndpointError) {
+        try await requireEmpty(temporary, of: plan.temporary.type)
+        // Delete the queue last, because its existence is what tells a later run that there is work left to do.
+        try await deleteTemporaryExchange()
+        try await deleteEmptyQueue(temporary, of: plan.temporary.type)
+    }
+
+    /// Only the statistics of a quorum queue count its unacknowledged messages. So for such a queue, this waits for
+    /// statistics that are newer than the last move.
+    private func requireEmpty(_ id: QueueID, of type: QueueType?) async throws(EndpointError) {
+        guard type == .quorum else { return try await endpoint.reader.requireNoMessages(in: id) }
         try await sleep(try await endpoint.capabilities().refreshInterval)
         let deadline = ContinuousClock.now + Self.maxWait
         // The message counts are reported even when the other statistics are left out.
-        while try await endpoint.reader.queue(temporary, with: .counts).messages != 0 {
-            guard .now < deadline else { throw .conversion("\(temporary.name) is not reported as empty") }
+        while try await endpoint.reader.queue(id, with: .counts).messages != 0 {
+            guard .now < deadline else { throw .conversion("\(id.name) is not reported as empty") }
             try await sleep(Self.pollInterval)
         }
-        let (ready, consumers) = try await lock.count(temporary.name)
-        guard ready == 0, consumers == 0 else { throw .conversion("\(temporary.name) is in use") }
-        // Delete the queue last, because its existence is what tells a later run that there is work left to do.
-        try await deleteTemporaryExchange()
-        try await endpoint.deleteQueue(vhost: temporary.vhost, name: temporary.name, ifEmpty: false, ifUnused: false)
+        try await requireIdle(id)
+    }
+
+    private func requireIdle(_ id: QueueID) async throws(EndpointError) {
+        let (ready, consumers) = try await lock.count(id.name)
+        guard ready == 0, consumers == 0 else { throw .conversion("\(id.name) is in use") }
+    }
+
+    /// A quorum queue does not support `if-empty` and `if-unused`, so it is asked just before.
+    private func deleteEmptyQueue(_ id: QueueID, of type: QueueType?) async throws(EndpointError) {
+        let brokerChecks = type != .quorum
+        if !brokerChecks { try await requireIdle(id) }
+        try await endpoint.deleteQueue(vhost: id.vhost, name: id.name, ifEmpty: brokerChecks, ifUnused: brokerChecks)
     }
 
     private func sleep(_ time: Duration) async throws(EndpointError) {

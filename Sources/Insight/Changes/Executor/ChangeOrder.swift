@@ -82,7 +82,7 @@ package struct ChangeOrder: Sendable {
 
     /// Marks the orders that must be recognised however they are carried out. For example, a purge that keeps a copy is
     /// carried out as a move.
-    package enum Kind: Sendable { case purge, deletion, conversion, other }
+    package enum Kind: Sendable { case purge, deletion, conversion, rebuild, other }
 
     /// How a change is described to the user.
     package struct Words: Hashable, Sendable {

@@ -24,30 +24,39 @@ extension ChangeOrder {
     }
 
     /// Converts a classic queue to a quorum queue, or resumes an interrupted conversion. `order` comes from
-    /// ``Conversion/order(for:safetyCopies:)``.
-    package static func convert(_ order: MoveOrder) -> ChangeOrder {
+    /// ``Conversion/order(for:safetyCopies:)``. `aim` may ask for a rebuild instead.
+    package static func convert(_ order: MoveOrder, aim: Conversion.Aim = .quorumQueue) -> ChangeOrder {
+        let kind: Kind = if case .quorumQueue = aim { .conversion } else { .rebuild }
         var conversion = ChangeOrder(
             words: Words(verb: "convert", inProgress: "Converting", queue: order.from.name),
-            target: order.from, operations: [.convertQueue(order.from)], kind: .conversion,
-            readBlastRadius: { _, effects in
+            target: order.from, operations: [.convertQueue(order.from, aim.rebuild)], kind: kind,
+            readBlastRadius: { _, effects throws(EndpointError) in
+                if case .finish = aim, effects.conversionStage != .interrupted {
+                    throw .conversion(Conversion.nothingToFinish)
+                }
                 var radius = BlastRadius { _ in Array(effects.planDetails.prefix(1)) }
                 radius.details = Array(effects.planDetails.dropFirst())
                 return radius
             },
-            perform: conversionWork(order), usesAMQP: true)
+            perform: conversionWork(order, aim), usesAMQP: true)
         conversion.permissions = [(order.from.name, .declare), (order.from.name, .consume)]
         return conversion
     }
 
-    private static func conversionWork(_ order: MoveOrder) -> Work {
+    private static func conversionWork(_ order: MoveOrder, _ aim: Conversion.Aim) -> Work {
         { clients throws(EndpointError) in
+            let noun = aim.rebuild == nil ? "the conversion" : "the rebuild"
             guard let mover = clients.mover as? any QueueLocking else {
-                throw .notBegun("the conversion", reason: "no AMQP address is known")
+                throw .notBegun(noun, reason: "no AMQP address is known")
             }
-            return .converted(
-                try await Conversion.run(clients.permitted(order), at: clients.endpoint, by: mover) {
-                    clients.reportProgress($0, $1)
-                })
+            do throws(EndpointError) {
+                let result = try await Conversion.run(
+                    clients.permitted(order), aim: aim, at: clients.endpoint, by: mover, report: clients.reportProgress)
+                return .converted(result)
+            } catch {
+                guard case .notBegun(_, let reason) = error, aim.rebuild != nil else { throw error }
+                throw .notBegun(noun, reason: reason)
+            }
         }
     }
 }

@@ -67,6 +67,22 @@ extension SideEffectFinder {
         }
     }
 
+    /// Warns of the messages that a rebuilt queue gives up under its new settings. Its plan has checked that they fit.
+    mutating func compareRules(ofRebuilt id: QueueID) throws(Part) {
+        guard var newQueue = edits.newQueues[id], let queue = try topology.settings(of: id) else { return }
+        let broker = try topology.broker()
+        let policies = edits.applied(to: try topology.policies(in: id.vhost), in: id.vhost)
+        newQueue.effectivePolicyDefinition = PolicyIndex(policies, on: broker).choice(for: newQueue).definition
+        let oldRules = QueueRules(
+            type: queue.type, arguments: queue.arguments, policy: queue.effectivePolicyDefinition ?? [:],
+            on: broker.traits)
+        let rules = QueueRules(newQueue, on: broker.traits)
+        newRules[id] = rules
+        try compareLosses(of: queue, from: oldRules, to: rules)
+        if oldRules.keepsDeadLetters, !rules.keepsDeadLetters { warn(.atLeastOnceEnds, of: id.name) }
+        if rules.deadLettersMore(than: oldRules) { try warnOfLosses(behind: [id]) }
+    }
+
     /// Counts the queues that a policy which is set will apply to, unless a pattern cannot be evaluated.
     private mutating func countQueuesUnderSetPolicies(in vhost: String, after: PolicyIndex) throws(Part) {
         guard after.ignoredPolicies.isEmpty else { return }
@@ -150,7 +166,9 @@ extension SideEffectFinder {
             if fillsSooner, condition.kind == .deadLettersAfterMilliseconds { continue }
             // The broker does not report a stream's size or age, so only the upper bound of its loss is known.
             let count = queue.type == .stream ? try topology.queueWithStatistics(queue.id)?.messages : nil
-            if condition.concernsBacklog(on: try topology.broker().traits) {
+            // The messages of a rebuilt queue arrive again, and so get its new TTL.
+            let expiresBacklog = rebuilds[queue.id] != nil && condition.kind == .dropsAfterMilliseconds
+            if condition.concernsBacklog(on: try topology.broker().traits) || expiresBacklog {
                 try expose(queue.id, to: .newLoss(condition))
             }
             warn(.newLoss(condition), of: queue.name + (count.map { " (up to \($0.counting("message")))" } ?? ""))

@@ -18,6 +18,7 @@ struct SideEffectFinder {
     /// all changes are known.
     var closedConnections: [ConnectionInfo] = []
     private var convertedQueues: [QueueID] = []
+    private(set) var rebuilds: [QueueID: Rebuild] = [:]
     /// The shovels that begin to empty a queue. They are followed once all declarations are known.
     var startedShovels: [Forwarder] = []
     /// The queues that get back the messages that the closed connections have not acknowledged.
@@ -42,6 +43,7 @@ struct SideEffectFinder {
         if !convertedQueues.isEmpty { try convert(convertedQueues) }
         try close(closedConnections)
         try applyPolicies()
+        for id in rebuilds.keys.sorted() { try compareRules(ofRebuilt: id) }
         try followStartedShovels()
         try flow.deliver(in: changed, &effects)
         // All deletions are known now, so look for whatever still depends on the deleted objects.
@@ -67,7 +69,9 @@ struct SideEffectFinder {
         switch change {
         case .declareQueue(let id, let settings): try declare(id, settings)
         case .deleteQueue(let id): try delete(queues: [id])
-        case .convertQueue(let id): convertedQueues.append(id)
+        case .convertQueue(let id, let rebuild):
+            convertedQueues.append(id)
+            rebuilds[id] = rebuild
         case .declareExchange(let id, let settings): declare(id, settings)
         case .deleteExchange(let id):
             let bindingsOfExchange = try delete(exchange: id)
@@ -129,14 +133,14 @@ struct SideEffectFinder {
         edits.newExchanges[id] = exchange
     }
 
-    /// Gets the plans for converting these queues to quorum queues. For each conversion that has yet to begin, records
+    /// Gets the plans for converting these queues. For each conversion that has yet to begin, records
     /// the new queue and its policy.
     private mutating func convert(_ ids: [QueueID]) throws(Part) {
-        conversions = try topology.conversions(of: ids)
+        conversions = try topology.conversions(of: ids, rebuilds: rebuilds)
         for case .success(let plan) in conversions.map(\.plan) where plan.stage == .notBegun {
             let id = plan.names.queue
-            edits.newQueues[id] = QueueInfo(id, plan.outcome.settings)
-            if let policy = plan.outcome.policy { try apply(.setPolicy(policy)) }
+            edits.newQueues[id] = QueueInfo(id, plan.record.target)
+            if let change = plan.record.policyChange { try apply(change.operation) }
             try warnOfShovels(publishingToConverted: id)
         }
     }

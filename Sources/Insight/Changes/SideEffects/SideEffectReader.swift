@@ -117,6 +117,7 @@ struct SideEffectReader {
             effects.planWarnings += plan.warnings
             effects.planDetails += plan.details
             effects.conversionStage = plan.stage
+            effects.isRebuild = plan.record.rebuild != nil
             return
         }
         var linesByQueue: [(queue: QueueID, lines: [String])] = []
@@ -267,7 +268,7 @@ extension BrokerOperation {
     /// The vhost in which this change is certain to alter a declaration, if any. Used only to decide what to prefetch.
     fileprivate var auditedVhost: String? {
         switch self {
-        case .declareQueue(let id, _), .deleteQueue(let id), .convertQueue(let id), .deleteExchange(let id),
+        case .declareQueue(let id, _), .deleteQueue(let id), .convertQueue(let id, _), .deleteExchange(let id),
             .clearPolicy(let id, _):
             id.vhost
         case .bind(let binding), .unbind(let binding): binding.vhost

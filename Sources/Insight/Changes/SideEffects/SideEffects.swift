@@ -84,6 +84,8 @@ package struct SideEffects: Hashable, Sendable {
     package var risksUnsavedMessages = false
     /// How far an earlier run has got, if the change converts a single queue.
     package var conversionStage: ConversionPlan.Stage?
+    /// Whether that conversion is a ``Rebuild``.
+    package var isRebuild = false
     /// The number of queues that are under a policy which the changes set; nil if that was not worked out.
     var queuesUnderSetPolicies: Int?
     /// The warnings and critical findings that the audit would add.
@@ -108,7 +110,7 @@ package struct SideEffects: Hashable, Sendable {
         // fields are empty.
         let harmless = SideEffects(
             mayResend: mayResend, planDetails: planDetails, planDestinations: planDestinations,
-            conversionStage: conversionStage,
+            conversionStage: conversionStage, isRebuild: isRebuild,
             queuesUnderSetPolicies: queuesUnderSetPolicies,
             expectedFindings: expectedFindings, notChecked: notChecked)
         return self == harmless

@@ -23,7 +23,7 @@ struct TopologyExcerpt: Sendable {
 
         case permissions(String)
         case connection(String)
-        case conversions([QueueID])
+        case conversions([QueueID], rebuilds: [QueueID: Rebuild])
         case broker, vhosts, connections, forwarders
     }
 
@@ -63,7 +63,7 @@ struct TopologyExcerpt: Sendable {
     private var allVhosts: [VhostInfo]?
     private var allForwarders: Forwarders?
     private var capabilities: EndpointCapabilities?
-    private var plans: [[QueueID]: [Conversion]] = [:]
+    private var plans: [Part: [Conversion]] = [:]
     /// The errors of the parts that ``readAhead(_:at:)`` failed to read. These parts are not requested again.
     private var failures: [Part: EndpointError] = [:]
     /// The parts that count as empty because the user may not read them, each with the reason.
@@ -102,7 +102,10 @@ struct TopologyExcerpt: Sendable {
         try known(permissionsByVhost[vhost], else: .permissions(vhost)).permissions
     }
 
-    func conversions(of ids: [QueueID]) throws(Part) -> [Conversion] { try known(plans[ids], else: .conversions(ids)) }
+    func conversions(of ids: [QueueID], rebuilds: [QueueID: Rebuild]) throws(Part) -> [Conversion] {
+        let part = Part.conversions(ids, rebuilds: rebuilds)
+        return try known(plans[part], else: part)
+    }
 
     /// Throws unless the policies, queues and exchanges of a vhost have been read.
     func requireLists(of vhost: String) throws(Part) {
@@ -300,8 +303,9 @@ struct TopologyExcerpt: Sendable {
         case .permissions(let vhost):
             permissionsByVhost[vhost] = try await endpoint.configuring.settings(
                 [.permission, .topicPermission], vhost: vhost, name: nil)
-        case .conversions(let ids):
-            plans[ids] = zip(ids, try await ConversionPlan.read(ids, at: endpoint)).map(Conversion.init)
+        case .conversions(let ids, let rebuilds):
+            plans[part] = zip(ids, try await ConversionPlan.read(ids, rebuilds: rebuilds, at: endpoint)).map(
+                Conversion.init)
         case .exchange(let id) where singleExchanges.count < BrokerReader.maxSingleReads:
             singleExchanges[id] = .some(try await reader.exchange(id))
         case .exchange(let id): try await read(.exchanges(id.vhost), at: endpoint)

@@ -3,69 +3,51 @@ import WarrenBasics
 package import WarrenManagementModel
 package import WarrenTopology
 
-/// What the conversion of a classic queue to a quorum queue will do, based on the broker's current state.
+/// What the conversion of a classic queue to a quorum queue, or a ``Rebuild``, will do, based on the broker's current
+/// state.
 package struct ConversionPlan: Sendable {
-    /// What a conversion must remember once the classic queue is deleted. It is kept in an argument of the temporary
-    /// queue, so that any process can finish the work. Brokers ignore arguments that do not begin with `x-`.
-    package struct Record: Sendable, Codable {
-        static let argument = "warren-conversion"
-
-        /// The durability and the arguments that the classic queue was declared with.
-        package var durable: Bool
-        package var arguments: [String: JSONValue]
-        /// The policy that gives the quorum queue the settings of the classic one; nil if it needs none.
-        package var policy: PolicyInfo?
-        /// The delivery limit that the quorum queue is declared with; nil if it has none, or gets it from its policy.
-        var deliveryLimit: Int?
-
-        /// The settings with which a rollback declares the classic queue again.
-        package var classic: QueueSettings { QueueSettings(durable: durable, arguments: arguments) }
-        /// The settings with which the quorum queue is declared.
-        package var quorum: QueueSettings {
-            var settings = QueueSettings(type: .quorum, arguments: forQuorumQueue(arguments, prefix: "x-"))
-            if let deliveryLimit { settings.arguments["x-delivery-limit"] = .integer(deliveryLimit) }
-            return settings
-        }
-    }
-
     package enum Stage: Sendable { case notBegun, interrupted, done }
 
     package let names: ConversionNames
     package private(set) var stage = Stage.notBegun
     /// Sentences that tell the user what the conversion will do. The first one is the summary.
-    package private(set) var details: [String] = []
+    package internal(set) var details: [String] = []
     /// What the user must do first, and what changes for clients.
-    package private(set) var cautions: [Caution] = []
+    package internal(set) var cautions: [Caution] = []
     package var warnings: [String] { cautions.sentences }
-    package private(set) var record = Record(durable: true, arguments: [:])
+    package internal(set) var record = Record(durable: true, arguments: [:])
     package private(set) var temporary = QueueSettings()
-    /// The length and size limits of the new quorum queue, which its messages must fit; nil if there are none to check.
-    private(set) var capacity: QueueBehaviour.Capacity?
+    /// The length and size limits of the new queue, which its messages must fit; nil if there are none to check.
+    var capacity: QueueBehaviour.Capacity?
+    /// Whether the new queue has a message TTL of 0, so that it keeps no message.
+    var expiresOnArrival = false
 
     /// The exchanges through which the queue's messages cannot be republished, because other queues would get copies.
     package private(set) var sharedExchanges: [String] = []
     /// The permissions needed to republish the messages through their original exchanges.
     package private(set) var permissions: Set<WritePermission> = []
     /// What the conversion does to the messages that are in the queue now, if the user accepts it.
-    package private(set) var harms: [Harm] = []
+    package internal(set) var harms: [Harm] = []
     /// Whether the user allowed readdressing in the run that was interrupted.
     package private(set) var hasAllowedReaddressing = false
     /// The argument of the temporary queue that records ``hasAllowedReaddressing``.
     package static let readdressingArgument = "warren-readdressing"
 
-    /// How the quorum queue is declared, and the policy that is added for it.
-    package var outcome: (settings: QueueSettings, policy: PolicyInfo?) { (record.quorum, record.policy) }
+    /// The option of a command with which the user allows readdressing.
+    package var readdressingOption: String {
+        record.rebuild == nil ? "--allow-readdressing" : AcceptedRisk.Kind.lostRoutes.option(for: [])
+    }
 
     /// The text to show the user: the summary, then the warnings, then the remaining details.
     package var lines: [String] { details.prefix(1) + warnings + details.dropFirst() }
 
     /// Reads the broker's state and plans the conversion of each queue. The ID of a conversion's temporary queue may be
-    /// given in place of the queue that is being converted.
+    /// given in place of the queue that is being converted. A queue with an entry in `rebuilds` keeps its type.
     ///
     /// - Returns: For each queue its plan, or ``EndpointError/notBegun(_:reason:)`` if it cannot be converted.
     /// - Throws: If the broker cannot be read.
     package static func read(
-        _ ids: [QueueID], at endpoint: any Inspecting
+        _ ids: [QueueID], rebuilds: [QueueID: Rebuild] = [:], at endpoint: any Inspecting
     ) async throws(EndpointError) -> [Result<ConversionPlan, EndpointError>] {
         let broker = try await endpoint.capabilities()
         var vhosts: [ExactName: (topology: VhostTopology, policies: [PolicyInfo])] = [:]
@@ -83,16 +65,20 @@ package struct ConversionPlan: Sendable {
             var plan: ConversionPlan
             var counted: QueueInfo?
             do throws(EndpointError) {
-                plan = try ConversionPlan(ConversionNames(id), in: vhost.topology, policies: vhost.policies, on: broker)
+                plan = try ConversionPlan(
+                    ConversionNames(id), rebuild: rebuilds[id], in: vhost.topology, policies: vhost.policies, on: broker
+                )
                 if plan.stage == .notBegun { counted = try await endpoint.reader.queue(id, with: .counts) }
-                if let counted, plan.capacity != nil {
-                    try await plan.requireRoom(for: counted.messagesReady ?? 0, at: endpoint)
+                if let counted { try await plan.requireRoom(for: counted.messagesReady ?? 0, at: endpoint) }
+                if let counted, plan.record.rebuild != nil {
+                    try await plan.requireRebuildIsPossible(
+                        of: counted, rules: vhost.topology.rules(of: id.name), at: endpoint)
                 }
             } catch {
                 plans.append(.failure(error))
                 continue
             }
-            if let counted { plan.details[0] = summary(ofConverting: counted) }
+            if let counted { plan.details[0] = plan.summary(of: counted) }
             if let counted, counted.messages != 0 { try await plan.findHarms(in: vhost.topology, at: endpoint) }
             try await plan.warnOfClients(at: endpoint)
             plans.append(.success(plan))
@@ -105,6 +91,9 @@ package struct ConversionPlan: Sendable {
 
     /// Throws if the `ready` messages would exceed the length limits of the new queue.
     package func requireRoom(for ready: Int, at endpoint: any Inspecting) async throws(EndpointError) {
+        if expiresOnArrival, ready > 0 {
+            throw .conversion("its \(ready.counting("message")) would expire on arrival in the new queue")
+        }
         guard let capacity else { return }
         let exceedsLength = ready > (capacity.maxLength ?? .max)
         var exceedsBytes = false
@@ -133,7 +122,7 @@ package struct ConversionPlan: Sendable {
                 "\(headline) Messages from \(Figures.some(sharedExchanges)) will come back through the default exchange, "
                     + "because the original one may reach other queues too. Letting the consumers empty the queue avoids that.",
                 headline: headline)
-            harm.flag = "--allow-readdressing"
+            if record.rebuild == nil { harm.flag = readdressingOption }
             harms.append(harm)
         }
         let protocols = try await OtherProtocol.use(ofQueue: id, at: endpoint, known: topology).evident
@@ -152,17 +141,23 @@ package struct ConversionPlan: Sendable {
     /// Plans the conversion of one queue, from the topology and the policies of its vhost.
     /// - Throws: `notFound` if the queue does not exist, and `notBegun` with the reason if it cannot be converted.
     package init(
-        _ names: ConversionNames, in topology: VhostTopology, policies: [PolicyInfo], on broker: EndpointCapabilities
+        _ names: ConversionNames, rebuild: Rebuild? = nil, in topology: VhostTopology, policies: [PolicyInfo],
+        on broker: EndpointCapabilities
     ) throws(EndpointError) {
         self.names = names
         let name = names.queue.name
         // If the temporary queue exists, an earlier conversion was interrupted.
         if let temporary = topology.behaviour(of: names.temporary.name.exact)?.queue {
+            guard rebuild == nil else { throw .conversion("an earlier conversion or rebuild of it is not finished") }
             try planResumption(from: temporary, in: topology, policies: policies, on: broker)
             return
         }
         guard let queue = topology.behaviour(of: name.exact)?.queue else {
             throw .notFound("queue '\(name)' in vhost '\(names.queue.vhost)'")
+        }
+        if let rebuild {
+            try plan(rebuild, of: queue, in: topology, policies: policies, on: broker)
+            return
         }
         guard broker.queueTypes.contains(.quorum) else {
             throw .conversion("\(broker.productTitle) has no quorum queues")
@@ -180,26 +175,30 @@ package struct ConversionPlan: Sendable {
         from temporary: QueueInfo, in topology: VhostTopology, policies: [PolicyInfo], on broker: EndpointCapabilities
     ) throws(EndpointError) {
         let name = names.queue.name
-        let text = temporary.arguments[Record.argument]?.stringValue ?? ""
+        let recorded = temporary.arguments[Record.conversionArgument] ?? temporary.arguments[Record.rebuildArgument]
+        let text = recorded?.stringValue ?? ""
         guard let record = try? JSONDecoder().decode(Record.self, from: Data(text.utf8)) else {
             throw .conversion("the queue \(temporary.name) exists, and does not belong to a conversion")
         }
         self.record = record
+        self.temporary.type = temporary.type ?? .classic
         stage = .interrupted
         hasAllowedReaddressing = temporary.arguments[Self.readdressingArgument] == true
-        details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
+        let noun = record.rebuild == nil ? "conversion" : "rebuild"
+        details = ["Finishes the interrupted \(noun) of \(name), or rolls it back if it cannot be finished."]
         cautions.add(.duplicates, ConversionResult.duplicates.capitalizedFirst + ".")
         cautions.add(.declarationsDiffer, declarationAdvice)
-        // The rest of this function applies only if the quorum queue needs a policy that has not been created yet.
-        guard let policy = record.policy else { return }
-        let policyExists = policies.contains { !$0.isOperator && $0.id == policy.id }
-        guard !policyExists else { return }
-        details.append(
-            "It gets the policy \(policy.name), unless you have cleared that: \(settingsText(policy.definition)).")
-        // If the quorum queue exists, it may hold messages, which must fit the limits that the policy will give it.
+        // The rest of this function applies only if the new queue needs a change of a policy that has not been made yet.
+        guard let change = record.policyChange, change.current(in: policies) == change.old else { return }
+        if let policy = change.new {
+            details.append(
+                "It gets the policy \(policy.name), unless you have cleared that: \(settingsText(policy.definition)).")
+        }
+        // If the new queue exists, it may hold messages, which must fit the limits that the policy will give it.
         let existingQueue = topology.behaviour(of: name.exact)?.queue
-        if var queue = existingQueue, queue.type == .quorum {
-            queue.effectivePolicyDefinition = PolicyIndex(policies + [policy], on: broker).choice(for: queue).definition
+        if var queue = existingQueue, record.isTarget(queue) {
+            queue.effectivePolicyDefinition =
+                PolicyIndex(change.applied(to: policies), on: broker).choice(for: queue).definition
             capacity = QueueBehaviour(queue, on: broker).capacity
         }
     }
@@ -212,9 +211,10 @@ package struct ConversionPlan: Sendable {
     ) throws(EndpointError) {
         let name = names.queue.name
         let index = PolicyIndex(policies, on: broker)
-        if let obstacle = queue.obstacleToConversion ?? obstacleToConversion(in: topology, index, on: broker) {
-            throw .conversion(obstacle)
-        }
+        let obstacle =
+            queue.obstacleToConversion ?? obstacleToMove(in: topology, on: broker)
+            ?? obstacleToTemporaryQueue(of: .quorum, index)
+        if let obstacle { throw .conversion(obstacle) }
         record = Record(durable: queue.durable != false, arguments: queue.arguments)
         // RabbitMQ 4's default delivery limit would drop messages that the classic queue keeps. It is lifted unless the
         // queue dead-letters them, or the user's own policy asks for a limit. A dead letter keeps its count of failed
@@ -236,7 +236,7 @@ package struct ConversionPlan: Sendable {
 
     /// Sets ``sharedExchanges`` and ``permissions``, which determine whether the messages can be republished into the
     /// new queue through their original exchanges.
-    private mutating func planWayBack(of queue: QueueInfo, in topology: VhostTopology) {
+    mutating func planWayBack(of queue: QueueInfo, in topology: VhostTopology) {
         sharedExchanges = topology.sharedExchanges(feeding: queue.name)
         for binding in topology.paths(to: queue.name).values.joined() {
             // Clients cannot publish to an internal exchange, so no message returns through one.
@@ -251,12 +251,8 @@ package struct ConversionPlan: Sendable {
 
     // MARK: Obstacles
 
-    /// Why the queue's name, one of its bindings or a policy prevents the conversion; nil if none does.
-    private func obstacleToConversion(
-        in topology: VhostTopology, _ policies: PolicyIndex, on broker: EndpointCapabilities
-    )
-        -> String?
-    {
+    /// Why the queue's name or one of its bindings prevents the conversion; nil if none does.
+    func obstacleToMove(in topology: VhostTopology, on broker: EndpointCapabilities) -> String? {
         let name = names.queue.name
         let maxNameBytes = 255
         let longestDerivedName = names.lock.name
@@ -271,14 +267,14 @@ package struct ConversionPlan: Sendable {
                 return obstacle
             }
         }
-        return obstacleToTemporaryQueue(policies)
+        return nil
     }
 
     /// Returns an error text if a policy would make the temporary queue drop or federate messages, or if Warren cannot
     /// rule that out. Otherwise returns nil.
-    private func obstacleToTemporaryQueue(_ policies: PolicyIndex) -> String? {
+    func obstacleToTemporaryQueue(of type: QueueType, _ policies: PolicyIndex) -> String? {
         var temporary = QueueInfo(vhost: names.temporary.vhost, name: names.temporary.name)
-        temporary.type = .quorum
+        temporary.type = type
         let (policyName, definition) = policies.choice(for: temporary)
         let limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
         let unsafeSettings = definition.filter { key, value in
@@ -292,7 +288,7 @@ package struct ConversionPlan: Sendable {
         guard !unsafeSettings.isEmpty else { return nil }
         // Name the operator policy if it has one of the unsafe settings, and the regular policy otherwise.
         var policyTitle = "policy \(policyName ?? "")"
-        if let operatorPolicy = policies.matching(temporary.id, .quorumQueue, isOperator: true),
+        if let operatorPolicy = policies.matching(temporary.id, PolicySubject(queueType: type), isOperator: true),
             operatorPolicy.definition.keys.contains(where: { unsafeSettings[$0] != nil })
         {
             policyTitle = "operator policy \(operatorPolicy.name)"
@@ -357,7 +353,7 @@ package struct ConversionPlan: Sendable {
         try Self.requirePolicyCanBeAdded(named: name, to: policies, on: broker)
         var definition = settings
         // A policy cannot be empty, so add a setting that changes nothing.
-        if definition.isEmpty { definition["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
+        if definition.isEmpty { definition["overflow"] = record.target.arguments["x-overflow"] ?? "drop-head" }
         let priority = abovePriority == Int.max ? Int.max : abovePriority + 1
         // Before RabbitMQ 3.13, a policy cannot be restricted to one type of queue.
         let target = broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues"
@@ -410,26 +406,28 @@ package struct ConversionPlan: Sendable {
     ) throws(EndpointError) {
         var quorumQueue = queue
         quorumQueue.type = .quorum
-        quorumQueue.arguments = record.quorum.arguments
+        quorumQueue.arguments = record.target.arguments
         let definition = policies.choice(for: quorumQueue).definition
         let oldRules = QueueRules(queue, on: broker.traits)
         let newRules = QueueRules(
             type: .quorum, arguments: quorumQueue.arguments, policy: definition, on: broker.traits)
         quorumQueue.effectivePolicyDefinition = definition
         capacity = QueueBehaviour(quorumQueue, on: broker).capacity
-        try planTemporaryQueue(keepingDeadLetterSettingsOf: oldRules)
+        try planTemporaryQueue(of: .quorum, keepingDeadLetterSettingsOf: oldRules)
         cautions.add(.declarationsDiffer, declarationAdvice)
         warnOfChangedBehaviour(from: oldRules, to: newRules, on: broker)
         warnOfMomentWithoutQueue(queue, in: topology)
         details = detailSentences(for: queue, becoming: quorumQueue, policySentence: policySentence, on: broker)
     }
 
-    /// Chooses the settings of the temporary queue. It gets a delivery limit, because only then do requeued messages
+    /// Chooses the settings of the temporary queue. A quorum one gets a delivery limit, because only then do requeued messages
     /// keep their position. It also gets the old dead-letter settings, so that a message whose own TTL ends there is
     /// dead-lettered as before. Another argument stores the ``Record``, from which a later run can resume.
-    private mutating func planTemporaryQueue(keepingDeadLetterSettingsOf oldRules: QueueRules) throws(EndpointError) {
-        temporary = QueueSettings(
-            type: .quorum, arguments: ["x-delivery-limit": .integer(QueueRules.unreachableDeliveryLimit)])
+    mutating func planTemporaryQueue(of type: QueueType, keepingDeadLetterSettingsOf oldRules: QueueRules)
+        throws(EndpointError)
+    {
+        temporary = QueueSettings(type: type)
+        if type == .quorum { temporary.arguments["x-delivery-limit"] = .integer(QueueRules.unreachableDeliveryLimit) }
         if let exchange = oldRules.deadLetterExchange {
             temporary.arguments["x-dead-letter-exchange"] = .string(exchange)
             temporary.arguments["x-dead-letter-routing-key"] = oldRules.deadLetterKey.map(JSONValue.string)
@@ -439,7 +437,7 @@ package struct ConversionPlan: Sendable {
         guard let text = try? encoder.encode(record) else {
             throw .conversion("its arguments cannot be written as JSON")
         }
-        temporary.arguments[Record.argument] = .string(String(decoding: text, as: UTF8.self))
+        temporary.arguments[record.argument] = .string(String(decoding: text, as: UTF8.self))
     }
 
     private mutating func warnOfChangedBehaviour(
@@ -479,9 +477,9 @@ package struct ConversionPlan: Sendable {
         }
     }
 
-    /// Warns that messages sent through the default exchange have no route between the deletion of the classic queue
+    /// Warns that messages sent through the default exchange have no route between the deletion of the old queue
     /// and the declaration of the new one. It names the queues that dead-letter to it through that exchange.
-    private mutating func warnOfMomentWithoutQueue(_ queue: QueueInfo, in topology: VhostTopology) {
+    mutating func warnOfMomentWithoutQueue(_ queue: QueueInfo, in topology: VhostTopology) {
         let deadLetterSources = topology.deadLetterSources(of: queue.name).filter {
             topology.rules(of: $0)?.deadLetterExchange == ""
         }
@@ -493,11 +491,13 @@ package struct ConversionPlan: Sendable {
         cautions.add(.momentWithoutQueue(deadLetterSources: deadLetterSources), warning + ".")
     }
 
-    private static func summary(ofConverting queue: QueueInfo) -> String {
+    func summary(of queue: QueueInfo) -> String {
         let countClause = queue.messages.map { " (\($0.grouped) now)" } ?? ""
+        let change =
+            record.rebuild == nil
+            ? "Converts \(queue.name) to a quorum queue" : "Rebuilds \(queue.name) with new arguments"
         return
-            "Converts \(queue.name) to a quorum queue. It keeps its name, its bindings and its messages\(countClause), "
-            + "in order and with their routing keys."
+            "\(change). It keeps its name, its bindings and its messages\(countClause), in order and with their routing keys."
     }
 
     /// The sentences of ``details`` for a new conversion: the summary, the new settings, and how the messages move.
@@ -516,7 +516,7 @@ package struct ConversionPlan: Sendable {
         for key in keys where key != "queue-type" { settings[key] = newRules[key] }
         let lostPolicyKeys = (queue.effectivePolicyDefinition ?? [:]).keys.filter { newRules[$0] == nil }.sorted()
         var sentences: [String] = [
-            Self.summary(ofConverting: queue),
+            summary(of: queue),
             settings.isEmpty
                 ? "It will have the broker's default settings." : "Its settings will be: \(settingsText(settings)).",
         ]
@@ -525,33 +525,39 @@ package struct ConversionPlan: Sendable {
             sentences.append(
                 "These policy keys do not exist for quorum queues: \(lostPolicyKeys.joined(separator: ", ")).")
         }
-        sentences.append("The messages pass through a temporary queue, \(names.temporary.name).")
-        sentences.append(
+        return sentences + sentencesAboutMessages
+    }
+
+    var sentencesAboutMessages: [String] {
+        [
+            "The messages pass through a temporary queue, \(names.temporary.name).",
             "Each message comes back through its own exchange, "
-                + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters."
-        )
-        sentences.append(
+                + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters.",
             "TTLs start again. Messages that the queue's TTL or expiry could drop are also saved to a safety copy, unless "
-                + "copies are turned off.")
-        return sentences
+                + "copies are turned off.",
+        ]
     }
 
     /// The warning that tells the user how clients must change their declaration of the queue.
-    private var declarationAdvice: String {
-        let newArguments = record.quorum.arguments
+    var declarationAdvice: String {
+        let newArguments = record.target.arguments
         let removedKeys = record.arguments.keys.filter { newArguments[$0] == nil }.sorted()
         let changedArguments = newArguments.filter { record.arguments[$0.key] != $0.value }
+        let clauses = [
+            changedArguments.isEmpty ? nil : "with \(settingsText(changedArguments))",
+            removedKeys.isEmpty ? nil : "without \(removedKeys.joined(separator: ", "))",
+        ]
+        let arguments = clauses.compactMap { $0 }.joined(separator: " and ")
+        guard record.rebuild == nil else { return "Clients must declare it \(arguments)." }
         let durableClause = record.durable ? "" : "as durable, "
-        let removalClause = removedKeys.isEmpty ? "" : " and without \(removedKeys.joined(separator: ", "))"
-        return "Clients must declare it \(durableClause)with \(settingsText(changedArguments))\(removalClause). "
-            + "Consumers must not use global QoS."
+        return "Clients must declare it \(durableClause)\(arguments). Consumers must not use global QoS."
     }
 }
 
 /// Converts the arguments or policy keys of a classic queue to those that a quorum queue supports (RabbitMQ, "Migrating
 /// from Mirrored Classic Queues to Quorum Queues"). RabbitMQ 3.13 and 4.3 refuse a declaration with an unsupported one.
 /// `prefix` is "x-" for arguments, and empty for policy keys.
-private func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> [String: JSONValue] {
+func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> [String: JSONValue] {
     let unsupportedPrefixes = ["ha-", "max-priority", "queue-mode", "queue-version", "queue-master-locator"].map {
         prefix + $0
     }

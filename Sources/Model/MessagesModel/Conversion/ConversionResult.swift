@@ -7,7 +7,7 @@ package struct ConversionResult: Hashable, Sendable {
         case converted
         /// The queue was already a quorum queue, so nothing was done.
         case unchanged
-        /// The conversion was undone, so the queue is classic again and has all its bindings and messages.
+        /// The conversion was undone, so the queue has its old settings again, and all its bindings and messages.
         case rolledBack(String)
         /// The temporary queue still exists, and may hold messages and bindings.
         case unfinished(String)
@@ -17,6 +17,8 @@ package struct ConversionResult: Hashable, Sendable {
     package static let duplicates = "up to \(MoveOrder.window.grouped) messages may be duplicated for each interruption"
 
     package let names: ConversionNames
+    /// Whether the conversion is a ``Rebuild``.
+    package let isRebuild: Bool
     package var outcome = Outcome.converted
     /// The messages that this run has moved from the temporary queue to the queue.
     package var moved = 0
@@ -30,17 +32,20 @@ package struct ConversionResult: Hashable, Sendable {
     /// Messages that the broker could drop, such as those with a TTL.
     package var atRisk: [MessagesAtRisk] = []
 
-    package init(names: ConversionNames) { self.names = names }
+    package init(names: ConversionNames, isRebuild: Bool = false) {
+        self.names = names
+        self.isRebuild = isRebuild
+    }
 
     /// The error text for a conversion that was rolled back or is unfinished; nil if it succeeded or was not needed.
     package var problem: String? {
         switch outcome {
         case .converted, .unchanged: nil
         case .rolledBack(let reason):
-            "rolled back: \(reason); it is a classic queue with all its messages"
+            "rolled back: \(reason); \(isRebuild ? "it has its old settings and" : "it is a classic queue with") all its messages"
                 + (moved > 0 ? ", whose order may have changed" : "")
         case .unfinished(let reason):
-            "not finished: \(reason); messages may be waiting in \(names.temporary.name); deal with the cause, then convert it again"
+            "not finished: \(reason); messages may be waiting in \(names.temporary.name); deal with the cause, then \(isRebuild ? "edit" : "convert") it again"
         }
     }
 
@@ -58,9 +63,8 @@ package struct ConversionResult: Hashable, Sendable {
 
     /// The result as text, which is displayed after the queue's name.
     package var words: String {
-        let success =
-            outcome == .unchanged
-            ? "already a quorum queue" : "converted to a quorum queue, \(moved.counting("message")) moved"
+        let change = isRebuild ? "rebuilt with its new arguments" : "converted to a quorum queue"
+        let success = outcome == .unchanged ? "already a quorum queue" : "\(change), \(moved.counting("message")) moved"
         return ([problem ?? success] + caveats).joined(separator: "; ")
     }
 }
