@@ -5,8 +5,9 @@ package enum DialogLine {
     case text(String, ThemeRole)
     /// A line of text in several colours. It must not be wider than the dialog.
     case phrases([Phrase])
-    /// A label, padded to at least ``labelWidth``, followed by a text field.
-    case field(String, TextField, isFocused: Bool, width: Int = 36)
+    /// A label, padded to at least ``labelWidth``, followed by a text field. With a `note`, the field keeps to its
+    /// `width`, and the note gets the rest of the line.
+    case field(String, TextField, isFocused: Bool, width: Int = 36, note: Phrase? = nil)
     /// A line that can be selected: a short label, such as a key or a check box, followed by its text.
     case choice(String, String, isFocused: Bool, isGrey: Bool = false)
     /// A continuation line of a choice that is too long for one line, indented by `indent` columns.
@@ -106,7 +107,7 @@ package enum DialogLine {
 
     /// The `rows` lines around the focused field, or the last lines if no field has the focus.
     private static func linesAroundFocus(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
-        let focus = lines.firstIndex { if case .field(_, _, isFocused: true, _) = $0 { true } else { false } }
+        let focus = lines.firstIndex { if case .field(_, _, isFocused: true, _, _) = $0 { true } else { false } }
         let lastStart = max(0, lines.count - rows)
         let centredStart = focus.map { $0 - rows / 2 } ?? lastStart
         let first = max(0, min(centredStart, lastStart))
@@ -128,7 +129,7 @@ package enum DialogLine {
         switch self {
         case .text(let text, _): TextWidth.of(text)
         case .phrases(let phrases): phrases.map { TextWidth.of($0.text) }.reduce(0, +)
-        case .field(let label, _, _, let width): max(Self.labelWidth, TextWidth.of(label)) + width
+        case .field(let label, _, _, let width, _): max(Self.labelWidth, TextWidth.of(label)) + width
         case .choice(let label, let value, _, _): TextWidth.of(label) + 2 + TextWidth.of(value)
         case .rest(let text, let indent, _, _): indent + TextWidth.of(text)
         case .buttons(let buttons): Self.widthWithGaps(of: buttons)
@@ -168,13 +169,17 @@ package enum DialogLine {
                 let fittingText = TextWidth.cutEnd(text, max(0, area.endColumn - pen))
                 pen += canvas.put(fittingText, role, column: pen, row: row, on: .dialog)
             }
-        case .field(let label, let field, let isFocused, _):
+        case .field(let label, let field, let isFocused, let width, let note):
             let labelWidth = max(Self.labelWidth, TextWidth.of(label))
             canvas.put(isFocused ? ">" : " ", .key, column: areaWithMark.column, row: row, on: .dialog)
             canvas.put(label, isFocused ? .key : .dialog, column: area.column, row: row, on: .dialog)
+            let fieldWidth = min(note == nil ? .max : width, area.columns - labelWidth)
             canvas.put(
-                field: field, column: area.column + labelWidth, row: row, width: area.columns - labelWidth,
-                isFocused: isFocused)
+                field: field, column: area.column + labelWidth, row: row, width: fieldWidth, isFocused: isFocused)
+            guard let note else { return }
+            let noteColumn = area.column + labelWidth + fieldWidth + 1
+            let text = TextWidth.cutEnd(note.text, max(0, area.endColumn - noteColumn))
+            canvas.put(text, note.role, column: noteColumn, row: row, on: .dialog)
         case .choice(let label, let value, let isFocused, let isGrey):
             let mark = isFocused ? ">" : " "
             let text = "\(mark)\(label) \(value)"

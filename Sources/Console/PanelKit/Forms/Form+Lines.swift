@@ -11,6 +11,10 @@ extension Form {
     /// How many lines of a long text are shown above the line with the cursor, if the text allows it.
     private static let linesAboveCursor = 2
 
+    /// The columns for the note of an annotated field, and the most for its old value.
+    private static let noteWidth = 28
+    private static let maxOldValueWidth = 11
+
     /// The keys that work in the focused field or button.
     package var hints: [KeyHint] {
         let editHints: [KeyHint] =
@@ -27,8 +31,12 @@ extension Form {
     package func lines(_ monitor: MonitorState, preview: [DialogLine] = [], width: Int) -> [DialogLine] {
         let widestLabel = fields.map { TextWidth.of($0.label) }.max() ?? 0
         let labelWidth = max(DialogLine.labelWidth, widestLabel + 1)
+        let annotations = annotate(fields)
         var lines = fields.enumerated().flatMap { index, field in
-            self.lines(of: field, isFocused: index == focus, labelWidth: labelWidth, width: width)
+            guard let annotation = annotations[field.key] else {
+                return self.lines(of: field, isFocused: index == focus, labelWidth: labelWidth, width: width)
+            }
+            return [line(of: field, annotation, isFocused: index == focus, labelWidth: labelWidth, width: width)]
         }
         let problem = problem
         // An error is shown only once the user has tried to submit the form.
@@ -69,6 +77,24 @@ extension Form {
         case .choice: return [.choice(label, "‹ \(field.text) ›", isFocused: isFocused)]
         case .flag(let isOn): return [.choice(label, DialogLine.check(isOn), isFocused: isFocused)]
         }
+    }
+
+    /// A line such as "max length  50,000 → 100,000  by policy, at once".
+    private func line(of field: Field, _ annotation: Annotation, isFocused: Bool, labelWidth: Int, width: Int)
+        -> DialogLine
+    {
+        let oldValue = annotation.oldValue.map { TextWidth.cutEnd($0, Self.maxOldValueWidth) + " → " } ?? ""
+        let valueWidth = max(1, width - labelWidth - Self.noteWidth - 1)
+        guard case .text(let text) = field.value else {
+            // A choice shows all of its value, so it has no room for the old one.
+            let value = TextWidth.padRight("‹ \(field.text) ›", max(valueWidth, TextWidth.of(field.text) + 4))
+            let rest = TextWidth.cutEnd("\(value) \(annotation.note)", width - labelWidth)
+            return .choice(TextWidth.padRight(field.label, labelWidth - 1), rest, isFocused: isFocused)
+        }
+        return .field(
+            TextWidth.padRight(field.label, labelWidth) + oldValue, text, isFocused: isFocused,
+            width: max(1, valueWidth - TextWidth.of(oldValue)),
+            note: (annotation.note, annotation.oldValue == nil ? .dim : .key))
     }
 
     /// The lines under the fields: the error or else the hint of the focused field, and its completions.

@@ -21,6 +21,18 @@ package struct Form: Sendable {
         }
     }
 
+    /// What a form shows on the line of a field, besides its value.
+    package struct Annotation: Sendable {
+        /// The value that the field began with; nil unless it has changed.
+        let oldValue: String?
+        let note: String
+
+        package init(oldValue: String?, note: String) {
+            self.oldValue = oldValue
+            self.note = note
+        }
+    }
+
     package let title: String
     /// Shown below the fields.
     package let warning: String?
@@ -34,6 +46,7 @@ package struct Form: Sendable {
     /// Sentences that describe the change. They are shown below the fields.
     package var summary: [String] { summarize(fields) }
     private var summarize: @Sendable ([Field]) -> [String] = { _ in [] }
+    private(set) var annotate: @Sendable ([Field]) -> [FieldKey: Annotation] = { _ in [:] }
     package private(set) var openedAt: Duration
     /// The index of the focused field. The Cancel button and the submit button follow the last field.
     package private(set) var focus = 0
@@ -71,6 +84,13 @@ package struct Form: Sendable {
     package func about(_ summarize: @escaping @Sendable ([Field]) -> [String]) -> Self {
         var form = self
         form.summarize = summarize
+        return form
+    }
+
+    /// A copy of the form whose fields have annotations, which are computed from their current values.
+    package func annotated(_ annotate: @escaping @Sendable ([Field]) -> [FieldKey: Annotation]) -> Self {
+        var form = self
+        form.annotate = annotate
         return form
     }
 
