@@ -101,15 +101,16 @@ extension BrokerObject {
 extension Problem {
     /// Identifies this problem's row in the Diagnosis panel.
     package var ref: ObjectRef {
-        ObjectRef(
-            .diagnosis,
-            ObjectID(vhost: subject.vhost, name: "\(kind.rawValue) of \(subject.type.rawValue) \(subject.name)"))
+        let name = "\(kind.rawValue) of \(subject.type.rawValue) \(subject.name)" + (key.detail.map { ": " + $0 } ?? "")
+        return ObjectRef(.diagnosis, ObjectID(vhost: subject.vhost, name: name))
     }
 
     /// The object that actions apply to while the problem is selected: its subject, or else the connection of the first
     /// client that causes it. A queue leak has none, because its subject is a name pattern.
     package var target: ObjectRef? {
         guard kind != .queueLeak else { return nil }
+        // The connections that were refused have closed.
+        guard kind != .clientRefused else { return subject.ref }
         return subject.ref ?? cause.clients.first.map { .connection($0.connection) }
     }
 }

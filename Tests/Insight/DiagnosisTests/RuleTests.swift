@@ -782,11 +782,11 @@ func everyKind() {
     // Old dead letters are no alarm, and each sign of repeated work has a cause.
     // `MonitorTests` has lost followers and a stopped vhost, from recorded answers.
     // `ChangeTests` has a replaced node, `IdentityTests` two brokers, and `AgeTests` the wait limit.
-    // `LifeTests` has lost backlogs, and messages that are unaccounted for.
+    // `LifeTests` has lost backlogs, and messages that are unaccounted for. `RefusalTests` has refused clients.
     #expect(
         Problem.Kind.allCases.filter { !named.contains($0.rawValue[...]) } == [
             .twoBrokers, .nodeReplaced, .followersLost, .vhostDown, .waitLimitExceeded, .oldDeadLetters, .workRepeats,
-            .backlogLost, .unaccounted,
+            .backlogLost, .unaccounted, .clientRefused,
         ])
 }
 

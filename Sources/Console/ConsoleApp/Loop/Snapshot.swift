@@ -134,6 +134,7 @@ package struct Snapshot: Sendable {
         // Request a single page with all its statistics, because there is no later refresh that would fill them in.
         let client = PollingClient(
             endpoints: endpoints, visible: visible, queues: settings.queues, countsQueues: false, asksNodes: false,
+            pollsHiddenQueues: false,
             diagnosis: diagnoses ? settings.diagnosis : nil
         ) {
             publish.yield($0)

@@ -103,8 +103,9 @@ final class Facts {
 
     /// The objects that are involved in an open warning or critical problem.
     lazy var troubledObjects = Set(
-        // The queues that are listed with unplaced drops are only candidates.
-        open.values.filter { $0.severity > .info && $0.key != UnplacedDrops.key }.flatMap(\.objects))
+        // The queues that are listed with unplaced drops are only candidates, and anyone can forge a refusal.
+        open.values.filter { $0.severity > .info && $0.key != UnplacedDrops.key && $0.kind != .clientRefused }
+            .flatMap(\.objects))
 
     /// The queues and other objects that are involved in an open queue leak. These queues are not requested
     /// individually, because that would reveal nothing new about the leak.

@@ -17,6 +17,8 @@ package protocol Cause: Sendable {
     var clients: [Client] { get }
     /// The share of its subject's messages that it concerns; nil if that is not known.
     var share: Double? { get }
+    /// Whether this evidence accounts for a problem of a kind that its rule `explains`.
+    func canExplain(_ kind: Problem.Kind) -> Bool
 }
 
 extension Cause {
@@ -25,6 +27,7 @@ extension Cause {
     package var size: Double { 0 }
     package var clients: [Client] { [] }
     package var share: Double? { nil }
+    package func canExplain(_ kind: Problem.Kind) -> Bool { true }
 }
 
 /// Something that a person can do about a problem.
@@ -34,6 +37,8 @@ package struct Remedy: Sendable, Codable {
         /// Closes the connections of the problem's ``Cause/clients``.
         case closeConnection
         case browse, move, sendBack, purge, deleteQueue, bind, convert, restartNode
+        /// Opens the form that lets a refused client in.
+        case admit
     }
 
     /// The change that Warren can make; nil if the remedy must be applied elsewhere, such as in the application.
@@ -175,6 +180,7 @@ extension Problem {
         case backlogLost = "backlog-lost"
         case unaccounted
         case unroutable
+        case clientRefused = "client-refused"
         case missingExchange = "missing-exchange"
         case publisherHeldBack = "publisher-held-back"
         case unconfirmed
@@ -238,6 +244,7 @@ extension Problem {
             case .backlogLost: BacklogLost.self
             case .unaccounted: Unaccounted.self
             case .unroutable: Unroutable.self
+            case .clientRefused: ClientRefused.self
             case .missingExchange: MissingExchange.self
             case .publisherHeldBack: PublisherHeldBack.self
             case .unconfirmed: Unconfirmed.self

@@ -94,6 +94,10 @@ package enum Gap: Hashable, Sendable, Codable {
     case directReplies(vhosts: [String])
     /// The destinations of these running shovels are unknown, because the user may not read the shovels' definitions.
     case shovelTargetsUnknown([ObjectID])
+    /// The old lines of the broker's log are still being read.
+    case logNotRead
+    /// The broker's log cannot be followed now.
+    case refusalsUnknown(reason: String)
 
     private static let essentialLists: Set<Source> = [.overview, .nodes, .alarms, .vhosts, .queues, .settings]
 
@@ -101,7 +105,7 @@ package enum Gap: Hashable, Sendable, Codable {
     package var isInProgress: Bool {
         switch self {
         case .notRead, .suspectsUnread, .clientsUnread, .overdue, .repeated(.queues), .depthsUnknown: true
-        case .healthUnread, .progressUnseen: true
+        case .healthUnread, .progressUnseen, .logNotRead: true
         default: false
         }
     }
@@ -109,7 +113,7 @@ package enum Gap: Hashable, Sendable, Codable {
     /// Whether the gap exists only because the first responses about the queues have not arrived yet.
     var awaitsFirstResponses: Bool {
         switch self {
-        case .notRead, .suspectsUnread: true
+        case .notRead, .suspectsUnread, .logNotRead: true
         default: false
         }
     }
@@ -173,6 +177,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .unusedLimits(let patterns): "the wait limit for \(patterns.listed)"
         case .visitorsUnknown: "short-lived connections"
         case .otherVhosts: "other vhosts"
+        case .logNotRead, .refusalsUnknown: "refused clients"
         case .nodesHidden: "nodes, except for their alarms"
         case .diskUnknown: "disk space"
         case .lostFollowers: "followers that were lost earlier"
@@ -215,7 +220,8 @@ package enum Gap: Hashable, Sendable, Codable {
         case .linksUnknown: "the broker is waiting for an unidentified node"
         case .statisticsOff: "the broker's message statistics are switched off or failing"
         case .closedVhosts: "the user has no permission there"
-        case .publishesUnaccounted(let reason): reason
+        case .publishesUnaccounted(let reason), .refusalsUnknown(let reason): reason
+        case .logNotRead: "the broker's log is still being read"
         case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
         case .shovelTargetsUnknown: "the definition of a shovel requires the policymaker tag"
         case .otherUsersClients, .otherVhosts, .nodesHidden: "the user lacks the monitoring tag"
@@ -264,7 +270,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .returnUnseen(let ids): return ids.narrowed(to: vhost).map(Gap.returnUnseen)
         case .readersUnmeasured(let ids): return ids.narrowed(to: vhost).map(Gap.readersUnmeasured)
         case .publishesUnaccounted: return self
-        case .healthUnread: return self
+        case .healthUnread, .logNotRead, .refusalsUnknown: return self
         case .otherVhosts: return nil
         case .depthsUnknown(let queues): return queues[vhost].map { .depthsUnknown([vhost: $0]) }
         case .progressUnknown(let queues): return queues[vhost].map { .progressUnknown([vhost: $0]) }
@@ -312,6 +318,7 @@ package enum Gap: Hashable, Sendable, Codable {
         if let failure = observed.detailFailure, facts.now - failure.at < facts.periods.long {
             gaps.append(.detailsFailed(reason: failure.reason))
         }
+        if let gap = ClientRefused.gap(facts) { gaps.append(gap) }
         return gaps
     }
 

@@ -10,6 +10,7 @@ extension Problem {
     /// What is wrong, in a few words: "Consumers are too slow".
     package var headline: String {
         if stoppedAt != nil { return Kind.backlogLost.headline }
+        if key.detail == ClientRefused.login { return "A login is refused" }
         // These kinds are critical only while messages are really lost, rather than dead-lettered or returned.
         return kind.losesMessages && severity == .critical ? "Messages are being lost" : kind.headline
     }
@@ -77,6 +78,7 @@ extension Problem.Kind {
         case .backlogLost: "Messages were lost"
         case .unaccounted: "Messages unaccounted for"
         case .unroutable: "Messages reach no queue"
+        case .clientRefused: "A client is refused"
         case .missingExchange: "Publishes are refused"
         case .publisherHeldBack: "A publisher is throttled"
         case .unconfirmed: "Confirms are not arriving"

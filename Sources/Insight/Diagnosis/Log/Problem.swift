@@ -32,6 +32,8 @@ package struct Problem: Sendable {
         /// The rule that found it.
         package let kind: Kind
         package let subject: BrokerObject
+        /// Tells several problems of one kind and subject apart, such as the refusals of one user.
+        package internal(set) var detail: String?
 
         package init(kind: Kind, subject: BrokerObject) {
             self.kind = kind

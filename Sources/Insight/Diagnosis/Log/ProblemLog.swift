@@ -116,7 +116,8 @@ package struct ProblemLog: Sendable, Codable {
     /// Ends the problems that their rules no longer find, or keeps them open until that is certain.
     private mutating func endOrKeep(undetected: [Problem], _ facts: Facts) {
         let now = facts.now
-        let newProblems = open.filter { $0.foundAt == now }
+        // Anyone can forge a refusal in the log, so one must not end another problem.
+        let newProblems = open.filter { $0.foundAt == now && $0.kind != .clientRefused }
         let newSubjects = Set(newProblems.filter { $0.severity > .info }.map(\.subject))
         let newKinds = Set(newProblems.map(\.kind))
         let undetectedProblems = undetected.sorted {
@@ -146,7 +147,10 @@ package struct ProblemLog: Sendable, Codable {
 
     private mutating func sortOpenProblems() {
         let rankByKind = Dictionary(uniqueKeysWithValues: zip(Problem.Kind.allCases, 0...))
-        open.sort { (rankByKind[$0.kind] ?? 0, $0.subject.id) < (rankByKind[$1.kind] ?? 0, $1.subject.id) }
+        func place(of problem: Problem) -> (Int, ObjectID, String) {
+            (rankByKind[problem.kind] ?? 0, problem.subject.id, problem.key.detail ?? "")
+        }
+        open.sort { place(of: $0) < place(of: $1) }
     }
 
     /// Updates what was not checked or not counted, and the roles and ages of the queues. Returns whether any of that changed.
@@ -178,6 +182,7 @@ package struct ProblemLog: Sendable, Codable {
             return false
         }
         if problem.kind == .brokerUnreachable { return true }
+        if problem.kind == .clientRefused, ClientRefused.gap(facts) != nil { return false }
         // Any other problem of the cluster also ends at once, provided that the broker answers. Otherwise its rule
         // fails to find it only because there are no readings.
         if problem.kind.isOfCluster { return observed.contactFailure == nil }
@@ -213,7 +218,9 @@ package struct ProblemLog: Sendable, Codable {
             let causesOnSameObjects = problem.objects.flatMap { causesByObject[$0] ?? [] }
             let earlierClusterCauses = clusterCauses.filter { open[$0].begin - slack <= problem.begin }
             let candidates = causesOnSameObjects + earlierClusterCauses
-            let causeIndex = candidates.filter { open[$0].kind.rule.explains.contains(problem.kind) }.min()
+            let causeIndex = candidates.filter {
+                open[$0].kind.rule.explains.contains(problem.kind) && open[$0].cause.canExplain(problem.kind)
+            }.min()
             open[index].parent = causeIndex.map { open[$0].parent ?? open[$0].key }
             let canExplainOthers =
                 problem.severity > .info && problem.stoppedAt == nil && !problem.kind.rule.explains.isEmpty
@@ -242,6 +249,7 @@ extension Problem {
         // The broker and its nodes are asked directly, so their states depend on no list. Alarms are the exception,
         // because they normally come with the list of nodes.
         if kind.isOfCluster, kind != .alarm { return false }
+        if kind == .clientRefused { return freshness == .clearing && observed.refusals?.failure != nil }
         if observed.contactFailure != nil { return true }
         // If listing the nodes fails, the alarms can still be read separately. So only an overdue list counts.
         if kind == .alarm { return observed.overdue.contains(.nodes) || observed.isStale(.alarms) }

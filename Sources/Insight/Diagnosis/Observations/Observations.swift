@@ -34,6 +34,8 @@ struct Observations: Sendable {
     var nodeCounts: NodeCounts? { nodeCountsRecord.counts }
     /// The count of refused logins for each node and protocol.
     private(set) var refusedLogins: [[String]: (info: RefusedLogins, count: Timeline<Int>)] = [:]
+    /// Nil without the broker's log.
+    private(set) var refusals: Refusals?
     /// The followers of a single leader: how many are connected, the most that were, and since when some are missing.
     private(set) var followers: (connected: Int, most: Int, missingSince: Seconds?)?
     private(set) var certificates: [ExpiringCertificate] = []
@@ -138,6 +140,7 @@ struct Observations: Sendable {
         case .overdue(let sources): overdue = sources
         case .rationed(let intervals): rationed = intervals
         case .intervention: break
+        case .refusals(let logged): refusals = logged
         case .detailFailed(let reason): detailFailure = (reason, now)
         case .alarms(let list): alarmed = list
         case .health(let checks): health = checks

@@ -47,6 +47,8 @@ package enum Reading: Sendable, Codable {
     /// The lists that are read less often than they should be, to spare the broker, with their intervals in seconds.
     case rationed([Source: Int])
     case intervention(Intervention)
+    /// What the broker's log says. Without a log there is no such reading.
+    case refusals(Refusals)
 
     /// This case and the next eight are the answers to a ``DetailRequest``. `past` is nil if the broker keeps no
     /// samples.
@@ -89,7 +91,7 @@ package enum Reading: Sendable, Codable {
         case .streamPublishers: .streamPublishers
         case .logins: .logins
         case .certificates: .certificates
-        case .health, .responder: nil
+        case .health, .responder, .refusals: nil
         case .broker, .contact, .failed, .queue, .channel, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
             .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .rationed, .detailFailed,
             .nodeCounters, .clusterID, .intervention:

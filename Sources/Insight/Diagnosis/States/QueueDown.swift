@@ -5,7 +5,9 @@ import WarrenManagementModel
 struct QueueDown: ProblemRule {
     static let kind = Problem.Kind.queueDown
     static let layer = Layer.state
-    static let explains: Set<Problem.Kind> = [.noConsumer, .stuckConsumer, .workWaits, .silentPublisher]
+    static let explains: Set<Problem.Kind> = [
+        .noConsumer, .stuckConsumer, .workWaits, .clientRefused, .silentPublisher,
+    ]
 
     let state: String
     let pausedReason: String?

@@ -17,6 +17,7 @@ struct Demand: Equatable, Sendable {
     private(set) var opened: DetailTarget?
     private(set) var isPaused = false
     private(set) var isResting = false
+    var pollsHiddenQueues = true
     /// Once shown, the channels stay polled. Only they report unconfirmed publishes, and the overview's chart of those
     /// should have no gaps.
     private var hasShownChannels = false
@@ -114,6 +115,7 @@ struct Demand: Equatable, Sendable {
         switch resource {
         // Poll these even while hidden, because a failover report needs data from before the failure.
         case .vhosts, .faults, .timeline: true
+        case .queues where pollsHiddenQueues: true
         // Once shown, the channels stay polled, so that the chart of unconfirmed publishes has no gaps.
         case .channels: hasShownChannels
         default: isOnScreen(resource)

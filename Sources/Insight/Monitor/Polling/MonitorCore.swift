@@ -14,6 +14,7 @@ struct MonitorCore: Sendable {
         case finished(Int, Result<Answer, EndpointError>, replyTimes: [Duration] = [])
         case heard(NodeWatch.Question, NodeWatch.Answer)
         case probed(ProbeReading)
+        case logged(Refusals)
     }
 
     /// What the caller must do after an event.
@@ -57,12 +58,14 @@ struct MonitorCore: Sendable {
     /// See ``PollingClient`` for the parameters.
     init(
         addresses: [String], interval: Duration, visible: Set<Resource>, queues: QueuePageRequest,
-        countsQueues: Bool = true, asksNodes: Bool = false, diagnosis: DiagnosisOptions? = nil, wallClock: Double = 0
+        countsQueues: Bool = true, asksNodes: Bool = false, pollsHiddenQueues: Bool = true,
+        diagnosis: DiagnosisOptions? = nil, wallClock: Double = 0
     ) {
         contact = Contact(endpoints: addresses.count)
         cluster = ClusterWatch(endpoints: addresses.count)
         cluster.mayAskNodes = asksNodes
         demand = Demand(interval: interval, visible: visible, page: queues)
+        demand.pollsHiddenQueues = pollsHiddenQueues
         survey = diagnosis.map { Survey($0, wallClock: wallClock) }
         if diagnosis?.isHurried == true { scheduler.budget.share = Budget.shares.brief }
         store = Store(MonitorState(endpoints: addresses, queues: queues))
@@ -151,6 +154,9 @@ struct MonitorCore: Sendable {
             if cluster.precautions.suspendsLists || demand.visible.contains(.timeline) {
                 publisher.noteAnswerOfNode(at: now)
             }
+        case .logged(let refusals):
+            survey?.record(.refusals(refusals), at: now)
+            if survey?.needsEvaluation == true { publisher.noteUrgent(at: now) }
         case .probed(let reading):
             // Refresh when the probe's queues change, because their leaders are read from the queue list.
             let mayQueuesHaveChanged = reading.queues.count != store.state.probe?.queues.count || reading.hasEnded

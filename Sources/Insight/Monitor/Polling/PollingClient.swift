@@ -25,6 +25,7 @@ package final class PollingClient: Sendable {
     private let publish: @Sendable (MonitorState) -> Void
     private let initialCore: MonitorCore
     private let recall: (@Sendable () -> Knowledge?)?
+    private let followLog: (@Sendable (@Sendable (Refusals) -> Void) async -> Void)?
     private let events: AsyncStream<MonitorCore.Event>
     private let inbox: AsyncStream<MonitorCore.Event>.Continuation
     private let endpointIndex = Mutex(0)
@@ -47,6 +48,7 @@ package final class PollingClient: Sendable {
     ///   - queues: The first page of queues to request.
     ///   - countsQueues: If false, the broker always does the paging, even with many queues. See ``CountedQueues``.
     ///   - asksNodes: If false, the states of the nodes come only from the list of nodes.
+    ///   - pollsHiddenQueues: If false, the queues are listed only while they are visible or the diagnosis needs them.
     ///   - diagnosis: If nil, ``MonitorState/problems`` stays empty.
     ///   - isReadOnly: If true, a remote broker's list of watched queues is left as it is.
     ///   - publish: Receives each new state.
@@ -54,17 +56,20 @@ package final class PollingClient: Sendable {
         endpoints: [Endpoint], interval: Duration = PollingLimits.defaultInterval,
         visible: Set<Resource> = [.overview, .nodes, .queues],
         queues: QueuePageRequest = QueuePageRequest(), countsQueues: Bool = true, asksNodes: Bool = true,
+        pollsHiddenQueues: Bool = true,
         diagnosis: DiagnosisOptions? = nil, isReadOnly: Bool = false,
         publish: @escaping @Sendable (MonitorState) -> Void
     ) {
         self.endpoints = endpoints
         self.publish = publish
         recall = diagnosis?.recall
+        followLog = diagnosis?.followLog
         timelineReaders = endpoints.map { _ in TimelineReader(isReadOnly: isReadOnly) }
         initialCore = MonitorCore(
             addresses: endpoints.map(\.address), interval: interval, visible: visible, queues: queues,
             countsQueues: countsQueues,
-            asksNodes: asksNodes && endpoints.allSatisfy { $0 is any NodeAsking }, diagnosis: diagnosis,
+            asksNodes: asksNodes && endpoints.allSatisfy { $0 is any NodeAsking }, pollsHiddenQueues: pollsHiddenQueues,
+            diagnosis: diagnosis,
             wallClock: Date().timeIntervalSince1970)
         (events, inbox) = AsyncStream.makeStream()
     }
@@ -110,6 +115,7 @@ package final class PollingClient: Sendable {
             if let knowledge = recall?() { core.restore(knowledge) }
             var timer: (time: Duration, task: Task<Void, Never>)?
             inbox.yield(.started)
+            if let followLog { group.addTask { [inbox] in await followLog { inbox.yield(.logged($0)) } } }
             for await event in events {
                 // Skip a focus that has been superseded, because filtering all queues may take longer than typing the
                 // next letter.

@@ -17,6 +17,8 @@ package struct DiagnosisOptions: Sendable {
     package var findsQueueUses = false
     /// Reads what the last run knew. It is called once, on the polling task, before the first request.
     package var recall: @Sendable () -> Knowledge? = { nil }
+    /// Follows the broker's log until its task is cancelled, and reports each change; nil without a log.
+    package var followLog: (@Sendable (_ report: @Sendable (Refusals) -> Void) async -> Void)?
     /// Called with every step of the diagnosis, so that the steps can be recorded.
     package var observer: (@Sendable (DiagnosisStep) -> Void)?
 
@@ -248,7 +250,8 @@ struct Survey: Sendable {
         aftermath.record(reading, at: now / .seconds(1))
         switch reading {
         // After the early phase, these routine readings can wait for the next regular evaluation.
-        case .overview, .resources, .logins, .userConnections, .channel, .channelCount, .links, .nodeCounters:
+        case .overview, .resources, .logins, .userConnections, .channel, .channelCount, .links, .nodeCounters,
+            .refusals:
             if isEarly(at: now) { needsEvaluation = true }
         default: needsEvaluation = true
         }

@@ -133,6 +133,7 @@ extension Problem.Key {
         case .nodeDown: return LoggedEvent.Topic.key(ofNode: subject.name)
         case .partition: return LoggedEvent.Topic.partitionKey
         case .queueDown: return LoggedEvent.Topic.key(ofOutage: subject.id)
+        case .clientRefused: return "\(kind.rawValue) \([subject.vhost, subject.name, detail ?? ""])"
         default: break
         }
         // A node or the broker can have problems that have nothing to do with each other.

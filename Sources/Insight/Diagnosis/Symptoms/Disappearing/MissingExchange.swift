@@ -21,6 +21,7 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
     let lostCount: Int
     /// The seconds since the last such publish, if the loss is not going on.
     let pause: Seconds?
+    let hasLog: Bool
 
     static func find(in facts: Facts) -> [Detection] {
         guard let (counter, rise) = rise(facts), !hasTransactions(facts) else { return [] }
@@ -28,7 +29,7 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
         let lasted = rise.isSteady ? counter.risingFor(atRate: rate, minGap: facts.periods.recent) : rise.window
         let cause = Self(
             perSecond: rate, period: rise.window, lostCount: counter.change(over: Seconds(KeptCounters.span)),
-            pause: rise.continues ? nil : rise.sinceLastGrowth)
+            pause: rise.continues ? nil : rise.sinceLastGrowth, hasLog: facts.observed.refusals != nil)
         return [
             cause.detection(.warning, .broker, lasted: lasted, chart: (.refusals, counter)).stopped(ago: cause.pause)
         ]
@@ -100,6 +101,6 @@ struct MissingExchange: ProblemRule, LossOutsideBalances {
         [
             Remedy("Search the broker's log for \"basic.publish\". The error names the client and the reason."),
             Remedy("Declare the exchange and its bindings again, or correct its name in the publisher."),
-        ]
+        ] + (hasLog ? [] : [ClientRefused.logAdvice])
     }
 }

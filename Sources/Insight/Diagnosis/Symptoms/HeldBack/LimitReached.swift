@@ -7,7 +7,7 @@ struct LimitReached: ProblemRule {
     static let kind = Problem.Kind.limitReached
     static let layer = Layer.symptom(.heldBack)
     static let needs: [Source] = [.limits, .connections]
-    static let explains: Set<Problem.Kind> = [.connectionChurn]
+    static let explains: Set<Problem.Kind> = [.clientRefused, .connectionChurn]
 
     /// A `channel_max` below this is ignored. A client that negotiates such a low limit has asked for exactly the
     /// channels it needs, so reaching the limit is no problem.

@@ -13,6 +13,7 @@ struct LoginsRefused: ProblemRule {
 
     let perSecond: Double
     let protocols: [String]
+    let hasLog: Bool
 
     static func find(in facts: Facts) -> [Detection] {
         let risingCounters = facts.observed.refusedLogins.values.compactMap { info, history in
@@ -22,7 +23,8 @@ struct LoginsRefused: ProblemRule {
         }
         guard let fastestCounter = risingCounters.max(by: { $0.rate < $1.rate }) else { return [] }
         let cause = Self(
-            perSecond: risingCounters.map(\.rate).reduce(0, +), protocols: Set(risingCounters.map(\.name)).sorted())
+            perSecond: risingCounters.map(\.rate).reduce(0, +), protocols: Set(risingCounters.map(\.name)).sorted(),
+            hasLog: facts.observed.refusals != nil)
         let lasted = fastestCounter.history.risingFor(atRate: fastestCounter.rate, minGap: facts.periods.recent)
         return [cause.detection(.warning, .broker, lasted: lasted, chart: (.refusals, fastestCounter.history))]
     }
@@ -35,5 +37,6 @@ struct LoginsRefused: ProblemRule {
     var outlook: String? { "These clients neither publish nor consume until they can log in." }
     var remedies: [Remedy] {
         [Remedy("Look in the broker's log for the user and the address, and correct the client's credentials.")]
+            + (hasLog ? [] : [ClientRefused.logAdvice])
     }
 }
