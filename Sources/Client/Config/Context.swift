@@ -58,7 +58,7 @@ package struct Context: Hashable, Sendable {
     /// followed by its arguments, or a single string that a shell runs.
     package var tunnelCommand: [String] = []
     /// The commands that print the logs of the nodes, each in the form of ``tunnelCommand``.
-    package var logCommands: [[String]] = []
+    var logWords: [[String]] = []
     /// The program and the arguments of ``decodeCommand``; empty if there is none.
     var decodeWords: [String] = []
     /// The environment variables that hold the passwords and tokens of any context. They are hidden from the context's
@@ -73,7 +73,15 @@ package struct Context: Hashable, Sendable {
         decodeWords.isEmpty ? nil : withoutSecrets(UserCommand(words: decodeWords, limit: Self.decodeLimit))
     }
 
-    func withoutSecrets(_ command: UserCommand) -> UserCommand {
+    /// The commands that keep printing the logs of the nodes.
+    package var logCommands: [UserCommand] { logWords.map(backgroundCommand) }
+
+    /// A command for a ``BackgroundProcess``, which has no time limit.
+    func backgroundCommand(_ words: [String]) -> UserCommand {
+        withoutSecrets(UserCommand(words: UserCommand.program(for: words), limit: .zero))
+    }
+
+    private func withoutSecrets(_ command: UserCommand) -> UserCommand {
         var command = command
         for name in secretVariables { command.variables.updateValue(nil, forKey: name) }
         return command

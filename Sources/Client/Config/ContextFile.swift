@@ -185,7 +185,7 @@ private struct ContextReader {
             proxies: try proxies(mode: mode),
             tunnelCommand: try command("tunnel_command", example: "[ssh, -N, -L, '15673:localhost:15672', mq.example]")
                 ?? [],
-            logCommands: try logCommands(), decodeWords: try decodeWords())
+            logWords: try logWords(), decodeWords: try decodeWords())
         if let node = given["tunnel_command"], context.tunnelPorts.management.isEmpty {
             throw yaml.error(
                 node, path + ".tunnel_command",
@@ -211,7 +211,7 @@ private struct ContextReader {
     }
 
     /// One command, or a list with one list of words for each node.
-    private func logCommands() throws(FileError) -> [[String]] {
+    private func logWords() throws(FileError) -> [[String]] {
         let example = "[docker, logs, -f, --since=10m, mq]"
         guard let node = given["log_command"] else { return [] }
         let items = node.sequence.map(Array.init) ?? []

@@ -1,14 +1,6 @@
 import Foundation
-import Subprocess
 import Synchronization
-import WarrenFiles
 import WarrenProxy
-
-#if canImport(System)
-    import System
-#else
-    import SystemPackage
-#endif
 
 /// The command that forwards a local port to a context's broker, such as `ssh -N -L …`. It runs until this process
 /// ends, and is started again when it dies. It has no terminal; only the last line of its output is ever shown.
@@ -42,10 +34,10 @@ package final class Tunnel: Sendable {
     private let ports: (management: [LocalPort], all: [LocalPort])
     private let listener = Mutex<(@Sendable (Event) -> Void)?>(nil)
     /// The most recent process of the tunnel command that succeeded in opening the port. It may have ended since.
-    private let currentProcess = Mutex<TunnelProcess?>(nil)
+    private let currentProcess = Mutex<BackgroundProcess?>(nil)
 
     private init(_ context: Context) {
-        command = TunnelProcess.command(for: context)
+        command = context.backgroundCommand(context.tunnelCommand)
         ports = context.tunnelPorts
     }
 
@@ -95,7 +87,7 @@ package final class Tunnel: Sendable {
     }
 
     /// Restarts the command each time it ends, with a growing pause, and reports each change to the listener.
-    private func keepOpen(_ firstProcess: TunnelProcess) async {
+    private func keepOpen(_ firstProcess: BackgroundProcess) async {
         // This is nil after a restart has failed, because there is then no process to wait for.
         var process = Optional(firstProcess)
         var pause = Self.pauses.lowerBound
@@ -120,7 +112,7 @@ package final class Tunnel: Sendable {
 
     /// Starts the command and waits until one of the management ports is open.
     /// - Throws: If a port is already in use, or the command ends or opens no port within ``startLimit``.
-    private func start() async throws(Failure) -> TunnelProcess {
+    private func start() async throws(Failure) -> BackgroundProcess {
         // If another program already listens on a port, it would receive the password, and the console would show its
         // data under this context's name.
         if let busyPort = ports.all.first(where: \.isOpen) {
@@ -128,7 +120,7 @@ package final class Tunnel: Sendable {
                 description: "the tunnel's port \(busyPort) is in use; stop the program that listens there, or choose "
                     + "another port in the context's address and tunnel_command")
         }
-        let process = TunnelProcess(command)
+        let process = BackgroundProcess(command)
         let deadline = ContinuousClock.now + Self.startLimit
         let portNames = ports.management.map(\.description).joined(separator: " or ")
         while !process.hasEnded {
@@ -148,136 +140,5 @@ package final class Tunnel: Sendable {
         throw Failure(
             description: "the tunnel command \(await process.end.value); it must open \(portNames), keep running, and "
                 + "not prompt for input")
-    }
-}
-
-/// One run of a tunnel command, in its own POSIX session and process group.
-private final class TunnelProcess: Sendable {
-    /// A shell script that runs the tunnel command together with a watchdog. The watchdog waits until a pipe from
-    /// Warren closes, and then kills the process group. The tunnel therefore ends even if Warren crashes or is killed.
-    private static let script = """
-        exec 3<&0 </dev/null
-        (trap '' TERM; read line <&3; kill -TERM 0; sleep 2; kill -KILL 0) >/dev/null 2>&1 &
-        exec "$@" 3<&-
-        """
-    /// How much of the end of the output is kept.
-    private static let maxOutputBytes = 4096
-    /// How much of the output's last line is shown.
-    private static let maxLineCharacters = 200
-    /// How long to wait for the last line after the command has ended.
-    private static let outputTimeout: Duration = .seconds(2)
-    /// How long the commands may take to end when this process exits.
-    private static let exitTimeout: Duration = .seconds(1)
-
-    /// The process group IDs of the running tunnel commands.
-    private static let groups = Mutex<Set<Int32>>([])
-    /// On first use, registers an exit handler that ends the tunnel commands and waits for them. Without it, they would
-    /// outlive this process for a moment, and the next run of `warren` in a script would find the port in use.
-    private static let registerExitHandlerOnce: Void = { atexit { TunnelProcess.endAll() } }()
-
-    private let state = State()
-    /// Completes when the command and its children are gone, with a text such as "ended with status 255 (…)".
-    let end: Task<String, Never>
-
-    private final class State: Sendable {
-        let group = Mutex<Int32?>(nil)
-        let hasEnded = Atomic(false)
-    }
-
-    /// The context's tunnel command, wrapped in the watchdog ``script``. Passwords and tokens are removed from its
-    /// environment.
-    static func command(for context: Context) -> UserCommand {
-        let words = UserCommand.program(for: context.tunnelCommand)
-        let scriptName = "warren-tunnel"
-        // The time limit is unused, because only the command's `configuration` is launched.
-        var command = UserCommand(words: ["/bin/sh", "-c", script, scriptName] + words, limit: .zero)
-        for name in context.secretVariables { command.variables.updateValue(nil, forKey: name) }
-        return command
-    }
-
-    /// Starts the command in the background.
-    init(_ command: UserCommand) {
-        Self.registerExitHandlerOnce
-        end = Task { [state] in
-            defer { state.hasEnded.store(true, ordering: .relaxed) }
-            do { return try await Self.run(command, state) } catch { return "cannot be run: \(error)".withoutControls }
-        }
-    }
-
-    var hasEnded: Bool { state.hasEnded.load(ordering: .relaxed) }
-
-    /// Kills the command's process group. A negative process ID addresses a whole group.
-    func kill() { state.group.withLock { if let group = $0 { Foundation.kill(-group, SIGKILL) } } }
-
-    /// Runs the command until it ends, kills its remaining children, and returns a text that describes how it ended.
-    private static func run(_ command: UserCommand, _ state: State) async throws -> String {
-        // The watchdog reads from this pipe, and kills the command when the write end closes.
-        let lifeline = try pipe()
-        defer { try? lifeline.writeEnd.close() }
-        let output = try pipe()
-        let (lastLineStream, lastLineContinuation) = AsyncStream.makeStream(of: String.self)
-        Thread.detachNewThread { lastLineContinuation.yield(readLastLine(of: output.readEnd)) }
-
-        let result = try await Subprocess.run(
-            command.configuration, input: .fileDescriptor(lifeline.readEnd, closeAfterSpawningProcess: true),
-            output: .fileDescriptor(output.writeEnd, closeAfterSpawningProcess: true), error: .combinedWithOutput
-        ) { execution in
-            state.group.withLock { $0 = execution.processIdentifier.value }
-            groups.withLock { _ = $0.insert(execution.processIdentifier.value) }
-        }
-        state.hasEnded.store(true, ordering: .relaxed)
-        killChildren(state)
-        // Limit the wait for the last line, because a child that has left the process group may keep the pipe open.
-        Task {
-            try await Task.sleep(for: outputTimeout)
-            lastLineContinuation.finish()
-        }
-        let outputLine = await lastLineStream.first { _ in true }
-        return describe(result.terminationStatus, lastLine: outputLine)
-    }
-
-    private static func describe(_ status: TerminationStatus, lastLine outputLine: String?) -> String {
-        let detail = outputLine.flatMap { $0.isEmpty ? nil : " (\($0))" } ?? ""
-        switch status {
-        case .exited(let code): return "ended with status \(code)\(detail)"
-        case .signaled(let number): return "was ended by signal \(number)\(detail)"
-        }
-    }
-
-    private static func killChildren(_ state: State) {
-        // Kill the whole process group, because a child of the command may still hold the port.
-        if let group = state.group.withLock({ $0.take() }) {
-            Foundation.kill(-group, SIGKILL)
-            groups.withLock { _ = $0.remove(group) }
-        }
-    }
-
-    /// Creates a pipe whose ends are closed on `exec`, so that other child processes cannot keep it open.
-    private static func pipe() throws -> (readEnd: FileDescriptor, writeEnd: FileDescriptor) {
-        let ends = try FileDescriptor.pipe()
-        for end in [ends.readEnd, ends.writeEnd] { _ = fcntl(end.rawValue, F_SETFD, FD_CLOEXEC) }
-        return ends
-    }
-
-    /// Returns the last line of the output. It keeps draining the pipe, so that the command never blocks on writing.
-    private static func readLastLine(of pipe: FileDescriptor) -> String {
-        defer { try? pipe.close() }
-        var outputTail = [UInt8]()
-        var buffer = [UInt8](repeating: 0, count: maxOutputBytes)
-        while let count = try? buffer.withUnsafeMutableBytes({ try pipe.read(into: $0) }), count > 0 {
-            outputTail = (outputTail + buffer[..<count]).suffix(maxOutputBytes)
-        }
-        let line = String(decoding: outputTail, as: UTF8.self).split(whereSeparator: \.isNewline).last ?? ""
-        return String(line.prefix(maxLineCharacters)).withoutControls.trimmingCharacters(in: .whitespaces)
-    }
-
-    /// Asks the commands to end, and kills those that still run after ``exitTimeout``.
-    private static func endAll() {
-        let runningGroups = groups.withLock { $0 }
-        for group in runningGroups { Foundation.kill(-group, SIGTERM) }
-        let deadline = ContinuousClock.now + exitTimeout
-        let pollMicroseconds: UInt32 = 5000
-        while !groups.withLock({ $0.isEmpty }), .now < deadline { usleep(pollMicroseconds) }
-        for group in groups.withLock({ $0 }) { Foundation.kill(-group, SIGKILL) }
     }
 }
