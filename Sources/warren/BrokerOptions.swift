@@ -159,7 +159,10 @@ struct BrokerOptions: ParsableArguments {
         node.memoryElsewhere = { [bodies = management.bodies] in bodies.bytes }
         if let log {
             node.report = { event, nodeName in log.record(event, of: nodeName) }
+            node.refused = log.refusals.record
+            management.recentLog = { log.refusals.text }
             management.loginRefused = { user, address in
+                log.refusals.recordHTTPLogin(of: user)
                 log.record(.loginRefused(user: user, address: address), of: "management")
             }
             management.connectionClosed = { address, reason in

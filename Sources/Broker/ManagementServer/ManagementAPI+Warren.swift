@@ -1,3 +1,4 @@
+internal import HTTPTypes
 internal import WarrenManagementModel
 
 /// Warren's extensions to the API: the faults and the timeline of a cluster.
@@ -15,6 +16,12 @@ extension ManagementAPI {
     func watch(_ request: APIRequest) async throws -> APIReply {
         try await recorder().watch(try request.json([QueueID].self))
         return .done
+    }
+
+    /// The latest refusals of clients, at the path that LavinMQ has for its log.
+    func log(_ request: APIRequest) async throws -> APIReply {
+        APIReply(
+            status: 200, headers: [.contentType: "text/plain; charset=utf-8"], body: Array(recentLog().utf8))
     }
 
     func faults(_ request: APIRequest) async throws -> APIReply {

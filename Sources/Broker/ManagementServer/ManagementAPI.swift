@@ -14,6 +14,7 @@ struct ManagementAPI: Sendable {
     private(set) var account: Account?
     private let unrestrictedEndpoint: any ServedEndpoint
     let tls: ServerTLS?
+    let recentLog: @Sendable () -> String
     let lastInjector: LastInjector
     private let middleware: any MiddlewareProtocol<Request, Response, APIContext>
     private let httpListeners: HTTPListeners
@@ -24,6 +25,7 @@ struct ManagementAPI: Sendable {
         self.endpoint = endpoint
         unrestrictedEndpoint = endpoint
         tls = settings.tls
+        recentLog = settings.recentLog
         lastInjector = settings.lastInjector
         middleware = Self.guards(settings, BasicAuthentication(settings))
         httpListeners = settings.listeners

@@ -6,6 +6,8 @@ package struct ManagementSettings: Sendable {
     package var hostNames: [String]
     /// Called for each refused login, with the user name and the client's address.
     package var loginRefused: @Sendable (_ user: String, _ address: String) -> Void = { _, _ in }
+    /// The text of `GET /api/logs`.
+    package var recentLog: @Sendable () -> String = { "" }
     /// Limits the memory that the bodies of requests take.
     package var bodies: RequestBodies
     /// Whether the port answers only `/metrics`, and asks for no login, as RabbitMQ's port 15692 does.

@@ -125,6 +125,7 @@ extension ManagementAPI {
         APIRoute(.get, "/api/all-configuration", definitions, needs: .administrator),
         APIRoute(.post, "/api/all-configuration", addDefinitions, needs: .administrator),
 
+        APIRoute(.get, "/api/logs", log, needs: .administrator),
         APIRoute(.get, "/api/warren/faults", faults, needs: .administrator),
         APIRoute(.post, "/api/warren/faults", injectFault, needs: .administrator),
         APIRoute(.get, "/api/warren/timeline", timeline, needs: .monitoring),

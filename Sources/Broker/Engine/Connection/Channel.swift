@@ -471,6 +471,7 @@ final class Channel {
             node.report(
                 .channelClosed(user: connection.user, address: connection.address, reason: exception.text))
         }
+        connection.reportRefusal(exception, of: currentMethod)
         let method = currentMethod
         releaseResources()
         phase = .closing

@@ -148,6 +148,7 @@ extension Connection {
             .accessRefused,
             "Login was refused using authentication mechanism \(mechanism). For details see the broker logfile.")
         node.report(.loginRefused(user: name, address: address))
+        reportRefusal("\(mechanism) login refused: user '\(name.prefix(Int(UInt8.max)))' - invalid credentials")
         refusal = (exception, node.now.advanced(milliseconds: delayMilliseconds))
         node.watch(self)
     }
@@ -193,7 +194,10 @@ extension Connection {
         repeatedClosesToAnswer = 0
         // A refused login has been logged already.
         let isRefusedLogin = refusal != nil
-        if !isRefusedLogin { reportClose(exception.text) }
+        if !isRefusedLogin {
+            reportClose(exception.text)
+            reportRefusal(exception, of: method)
+        }
         let reason = ConnectionClose(
             replyCode: exception.code.rawValue, replyText: exception.text,
             classID: method?.classID ?? 0, methodID: method?.methodID ?? 0)
@@ -291,6 +295,7 @@ extension Connection {
         if isReadingPaused { lastReceived = now }
         if now.milliseconds(since: lastReceived) >= intervalMilliseconds * 2 {
             reportClose("it has said nothing for \(2 * UInt64(heartbeatSeconds)) s")
+            reportRefusal("missed heartbeats from client, timeout: \(heartbeatSeconds)s")
             close()
             return nil
         }

@@ -51,6 +51,8 @@ package struct NodeConfiguration {
     package var cluster: ClusterConfiguration?
     /// Called on the node's loop for every event that belongs in the log, with the node's name. It must return at once.
     package var report: @Sendable (BrokerEvent, _ node: String) -> Void = { _, _ in }
+    /// Called like ``report`` whenever a client is refused.
+    package var refused: @Sendable (RefusedRequest) -> Void = { _ in }
     /// Seed of the node's random numbers, as in names that the broker makes up. It must differ between nodes and
     /// between runs.
     package var seed: UInt64

@@ -27,6 +27,8 @@ package final class EventLog: Sendable {
         var unwrittenEvents = 0
     }
 
+    /// The refused clients, of which the log above has only a summary.
+    package let refusals = RefusalLog()
     private let logger: Logger
     private let queue = DispatchQueue(label: "warren.log")
     private let counts = Mutex(Counts())
