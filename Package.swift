@@ -28,7 +28,8 @@ let themes: [Resource] = ["dark", "light", "high-contrast", "colour-blind-safe",
 let program = Target.executableTarget(
     name: "warren",
     dependencies: dependencies([
-        "AMQPClient", "AMQPServer", "Audit", "Auth", "Basics", "Changes", "ClientTLS", "Config", "ConsoleApp",
+        "AMQPClient", "AMQPServer", "Audit", "Auth", "Basics", "BrokerLog", "Changes", "ClientTLS", "Config",
+        "ConsoleApp",
         "ConsoleKit", "Diagnosis", "DrillModel", "Drills", "Engine", "Files", "Journal", "Load", "LocalCluster",
         "ManagementClient", "ManagementModel", "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX",
         "PanelKit", "Proxy", "QueuePanels", "Recording", "Remote", "Reports", "ServerTLS", "Terminal", "CWarrenMalloc",
@@ -50,7 +51,8 @@ let console: [Target] = [
     module(
         "Console/Panels/OverviewPanels",
         [
-            "Audit", "Basics", "Changes", "ClientPanels", "Cluster", "ClusterPanels", "ConsoleKit", "Diagnosis",
+            "AdminPanels", "Audit", "Basics", "Changes", "ClientPanels", "Cluster", "ClusterPanels", "ConsoleKit",
+            "Diagnosis",
             "DrillModel", "ManagementModel", "Monitor", "PanelKit", "QueuePanels", "Recording", "Reports", "Terminal",
         ], flags: small + hot),
     module(
@@ -132,9 +134,13 @@ let lab: [Target] = [
 
 /// How it reaches a broker.
 let client: [Target] = [
+    module("Client/BrokerLog", ["Basics", "Config", "Diagnosis", "ManagementModel"], flags: hot),
     module(
         "Client/Remote",
-        ["AMQPClient", "ClientTLS", "Config", "ManagementClient", "ManagementModel", "Messages", "Monitor", "Proxy"],
+        [
+            "AMQPClient", "BrokerLog", "ClientTLS", "Config", "ManagementClient", "ManagementModel", "Messages",
+            "Monitor", "Proxy",
+        ],
         flags: small),
     module(
         "Client/Messages",
@@ -165,7 +171,8 @@ let broker: [Target] = [
     module(
         "Broker/LocalCluster",
         [
-            "AMQPServer", "Engine", "Journal", "ManagementModel", "ManagementServer", "POSIX", "ServerTLS", "Logging",
+            "AMQPServer", "Basics", "Engine", "Journal", "ManagementModel", "ManagementServer", "POSIX", "ServerTLS",
+            "Logging",
             "NIOCore", "NIOPosix",
         ]),
     module(
@@ -264,6 +271,7 @@ let tests: [Target] = [
         "Client/AMQPClientTests",
         ["AMQP", "AMQPClient", "AMQPServer", "Proxy", "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL"],
         exclude: ["Certificates"]),
+    test("Client/BrokerLogTests", ["Basics", "BrokerLog", "Diagnosis"]),
     test("Client/ConfigTests", ["Config", "Files", "POSIX", "Proxy"]),
     test(
         "Client/ManagementClientTests",

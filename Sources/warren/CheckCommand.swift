@@ -52,6 +52,7 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
 
     @Option(help: FailOn.help) var failOn = FailOn.warning
 
+    @OptionGroup var brokerLog: BrokerLogOptions
     @OptionGroup var limits: WaitOptions
     @OptionGroup var history: HistoryOptions
 
@@ -84,7 +85,7 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
         do {
             check = try await remote.adding(addresses, for: .reading).withTarget { target in
                 endpointAddress = target.endpoints.first?.address
-                return try await observe(target)
+                return try await observe(brokerLog.added(to: target))
             }
         } catch {
             // A program that reads JSON or metrics gets a result in that format even if the check fails.

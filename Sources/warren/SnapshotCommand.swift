@@ -114,6 +114,7 @@ extension EndpointOptions {
             let defaultDisplay = try DisplayOptions.parse([])
             var settings = Self.snapshotSettings(try defaultDisplay.settings(), for: target, defaultDisplay)
             settings.diagnosis.findsQueueUses = findsQueueUses
+            if panel == .diagnosis { settings.diagnosis.followLog = target.diagnosisOptions.followLog }
             let session = ConsoleSession(
                 broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: defaultDisplay)
             let snapshot = try await session.snapshot(at: size, panel: panel, diagnoses: diagnoses)

@@ -35,6 +35,7 @@ struct WatchCommand: AsyncParsableCommand, LoggingCommand {
         transform: ListenAddress.init)
     var listen: ListenAddress?
 
+    @OptionGroup var brokerLog: BrokerLogOptions
     @OptionGroup var limits: WaitOptions
     @OptionGroup var history: HistoryOptions
     @OptionGroup var recording: RecordOptions
@@ -49,7 +50,7 @@ struct WatchCommand: AsyncParsableCommand, LoggingCommand {
         }
         let label = remote.brokerLabel(adding: addresses)
         try await remote.adding(addresses, for: watching.use).withTarget(rereadsPassword: true) { target in
-            var settings = try watching.settings(for: target, recordingTo: recording.file)
+            var settings = try watching.settings(for: brokerLog.added(to: target), recordingTo: recording.file)
             settings.diagnosis.maxWaits = limits.maxWait + settings.diagnosis.maxWaits
             settings.preferences = PreferencesFile(beside: .standard)
             settings.notify = notify

@@ -6,7 +6,7 @@ package struct ClientGreeting: Sendable {
     /// password is never sent.
     let acceptsCluster: @Sendable (String) -> Bool
 
-    /// By default the connection has no name, and accepts a broker of any cluster.
+    /// By default the connection is called "warren", and accepts a broker of any cluster.
     package init(connectionName: String? = nil, acceptsCluster: @escaping @Sendable (String) -> Bool = { _ in true }) {
         self.connectionName = connectionName
         self.acceptsCluster = acceptsCluster

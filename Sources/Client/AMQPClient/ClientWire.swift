@@ -246,7 +246,8 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
             "connection.blocked": .boolean(true),
         ]
         var properties: FieldTable = ["product": .string("Warren"), "capabilities": .table(capabilities)]
-        if let name = greeting.connectionName { properties["connection_name"] = .string(name) }
+        // The broker's log tells Warren's own refusals from those of applications only by this name.
+        properties["connection_name"] = .string(greeting.connectionName ?? "warren")
         // SASL PLAIN puts a zero byte before the user and before the password (RFC 4616 §2).
         let plainResponse: [UInt8] = [0] + Array(uri.user.utf8) + [0] + Array(uri.password.utf8)
         let mechanism = uri.hasExternalLogin ? "EXTERNAL" : "PLAIN"

@@ -1,5 +1,6 @@
 import Foundation
 package import WarrenAMQPClient
+import WarrenBrokerLog
 package import WarrenClientTLS
 package import WarrenConfig
 package import WarrenManagementClient
@@ -100,6 +101,8 @@ package struct RemoteTarget: Sendable {
     package let lock: Lock
     package let tunnel: Tunnel?
     package let amqp: AMQPAddresses
+    /// The logs of its nodes. They replace the log commands of the context.
+    package var logFiles: [String] = []
 
     /// Creates the endpoints. Nothing is sent yet.
     ///
@@ -186,7 +189,22 @@ package struct RemoteTarget: Sendable {
         var options = DiagnosisOptions()
         options.patience = context?.patience ?? options.patience
         options.maxWaits = context?.maxWaits ?? []
+        options.followLog = { [logSources] in await BrokerLog(logSources).follow(report: $0) }
         return options
+    }
+
+    /// The logs that the user has named, or else the one that the broker may offer itself.
+    private var logSources: [BrokerLog.Source] {
+        if !logFiles.isEmpty { return logFiles.map(BrokerLog.Source.file) }
+        if let commands = context?.logCommands, !commands.isEmpty { return commands.map(BrokerLog.Source.command) }
+        return [
+            .recent { [endpoints] in
+                for endpoint in endpoints.dropLast() {
+                    do throws(EndpointError) { return try await endpoint.recentLog() } catch { continue }
+                }
+                return try await endpoints.last?.recentLog()
+            }
+        ]
     }
 
     /// Why a command must not change the broker; nil if it may. `unlock` lists the names given with `--unlock`.
