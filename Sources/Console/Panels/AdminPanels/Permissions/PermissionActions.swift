@@ -12,10 +12,7 @@ extension Action {
         description: "set what the user may declare, write and read in this vhost",
         group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator)], footerRank: 2,
         run: { state in
-            state.act(on: state.targetCell) { cell in
-                let texts = cell.permission.map { [$0.configure, $0.write, $0.read] } ?? []
-                return [.form(.permission(cell, at: state.now), editing: texts)]
-            }
+            state.act(on: state.targetCell) { [$0.edit(at: state.now)] }
         })
 
     static let clearPermission = Action(
@@ -37,8 +34,7 @@ extension Action {
         run: { state in
             state.act(on: state.targetCell) { cell in
                 state.chooseTopic(of: cell, verb: "Edit", orNew: true) { state, existingPermission in
-                    let texts = existingPermission.map { [$0.exchange, $0.write, $0.read] } ?? []
-                    return [.form(.topicPermission(cell, existingPermission, at: state.now), editing: texts)]
+                    [cell.editTopic(existingPermission, at: state.now)]
                 }
             }
         })
@@ -55,6 +51,17 @@ extension Action {
                 }
             }
         })
+}
+
+extension PermissionCell {
+    func edit(at now: Duration) -> PanelEffect {
+        .form(.permission(self, at: now), editing: permission.map { [$0.configure, $0.write, $0.read] } ?? [])
+    }
+
+    /// With nil, the form adds a topic permission.
+    func editTopic(_ topic: TopicPermissionInfo?, at now: Duration) -> PanelEffect {
+        .form(.topicPermission(self, topic, at: now), editing: topic.map { [$0.exchange, $0.write, $0.read] } ?? [])
+    }
 }
 
 extension Precondition {

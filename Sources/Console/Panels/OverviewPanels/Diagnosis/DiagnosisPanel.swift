@@ -16,7 +16,7 @@ package struct DiagnosisPanel: ListPanel {
     package static let actions = PanelActions(both: [.mute] + remedies)
 
     private static let remedies: [Action] = [
-        .closeConnection, .browse, .move, .purgeQueue, .deleteQueue, .bind, .convert, .restartNode,
+        .closeConnection, .browse, .move, .purgeQueue, .deleteQueue, .bind, .convert, .restartNode, .admit,
     ]
 
     package static let listing = Listing(
@@ -166,6 +166,7 @@ extension Remedy.Action {
         case .bind: .bind
         case .convert: .convert
         case .restartNode: .restartNode
+        case .admit: .admit
         }
     }
 }

@@ -23,7 +23,7 @@ package struct OverviewPanel: BackgroundPanel {
         ("Unacked", "deliveries that consumers hold, their prefetch limit, and the time since the last ack"),
     ]
     package static let actions = PanelActions(
-        list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute, .copy]
+        list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute, .admit, .copy]
             + rowActions.map(\.action))
 
     /// The actions on the selected row. Each is paired with the kinds of object it accepts, named by their panel.

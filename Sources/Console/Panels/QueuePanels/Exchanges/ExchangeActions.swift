@@ -94,7 +94,7 @@ extension ConsoleOrder {
 }
 
 extension Form {
-    static func declareExchange(vhost: String, at now: Duration) -> Form {
+    package static func declareExchange(vhost: String, at now: Duration) -> Form {
         Form(
             "Declare an exchange", verb: "Declare",
             fields: [

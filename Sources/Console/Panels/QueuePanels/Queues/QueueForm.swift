@@ -1,12 +1,12 @@
 import WarrenChanges
 import WarrenConsoleKit
-import WarrenManagementModel
-import WarrenPanelKit
+package import WarrenManagementModel
+package import WarrenPanelKit
 
 extension Form {
     /// The form that declares a queue, by default in `vhost`. The preselected type follows the default queue type of
     /// the vhost that is entered, which is looked up in `vhosts`.
-    static func declareQueue(
+    package static func declareQueue(
         vhost: String, among vhosts: [VhostInfo] = [], endpoint: EndpointCapabilities?, at now: Duration
     ) -> Form {
         @Sendable func queue(_ fields: [Field]) throws(Problem) -> NewQueue {
