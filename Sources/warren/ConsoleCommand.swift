@@ -1,6 +1,7 @@
 import ArgumentParser
 import Logging
 import WarrenAMQPServer
+import WarrenBrokerLog
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenLocalCluster
@@ -17,7 +18,8 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     static let configuration = CommandConfiguration(
         commandName: "console", abstract: "Open the console.",
         discussion: """
-            Without an address, the console starts an embedded broker, which takes the options of 'warren serve'. That \
+            Without an address, the console lists your contexts, if there are any, or else starts an embedded \
+            broker, which takes the options of 'warren serve'. That \
             broker keeps its data unless you pass --ephemeral, and stops with the console. For a shared broker, run \
             'warren serve' and open the console separately. Without a terminal, the console prints a snapshot and exits.
 
@@ -30,6 +32,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup(title: "A remote broker") var remote: EndpointOptions
+    @OptionGroup(title: "A remote broker") var brokerLog: BrokerLogOptions
     @OptionGroup(visibility: .hidden) var broker: BrokerOptions
     @OptionGroup var display: DisplayOptions
     @OptionGroup var logging: LogOptions
@@ -39,17 +42,38 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     func run() async throws {
         // This is the default command, so a mistyped subcommand arrives here as an address.
         for word in addresses { try WarrenCommand.checkSubcommands(in: [word]) }
-        let remote = try remote.adding(addresses)
-        try refuseUnusedOptions(remote)
+        var chosen = try remote.adding(addresses)
+        try refuseUnusedOptions(chosen)
+        switch try await pickBroker(unlessNamedBy: chosen) {
+        case .context(let name): chosen.contextOption.name = name
+        case .ownBroker, nil: break
+        case .end(.quit): return
+        case .end(.signal(let number)): throw Interrupted(signal: number)
+        }
+        let remote = chosen
         // Connecting may run the context's password command, which can hang, so ctrl-c must work meanwhile.
         let remoteTarget = try await ConsoleSession.beforeScreen(isEphemeral: false) { try await remote.target() }
         if let target = remoteTarget {
-            let session = ConsoleSession(broker: try target.broker(display), display: display)
+            let session = ConsoleSession(broker: try brokerLog.added(to: target).broker(display), display: display)
             let outcome = await Result { try await session.run() }
             for endpoint in target.endpoints { await endpoint.shutdown() }
             return try outcome.get()
         }
         try await runOnEmbeddedBroker(remote)
+    }
+
+    /// Lets the user choose among the contexts and the embedded broker. Nil if there is no terminal or no context, or if
+    /// the command line has already chosen.
+    private func pickBroker(unlessNamedBy remote: EndpointOptions) async throws -> BrokerPicker.Choice? {
+        let hasOwnOptions = try broker.firstGivenOption != nil || remote.login.isGiven
+        guard Screen.isAvailable, !remote.namesBroker, !hasOwnOptions else { return nil }
+        let contexts = KnownContexts(display)
+        guard !contexts.isEmpty else { return nil }
+        let picker = BrokerPicker(try contexts.boardSettings())
+        return try await ConsoleSession.onItsOwnThread(isLastScreen: false) {
+            var picker = picker
+            return try picker.run()
+        }
     }
 
     /// Throws if an option for the embedded broker is given with a remote one, or the other way round.
@@ -59,7 +83,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
                 "\(option) is for Warren's own broker, which is not started with an address or --context. "
                     + "Remove one of them", .usage)
         }
-        if !remote.namesBroker, let option = remote.firstGivenOption {
+        if !remote.namesBroker, let option = brokerLog.files.isEmpty ? remote.firstGivenOption : "--broker-log" {
             throw Failure("\(option) is for a remote broker: specify its address or --context NAME", .usage)
         }
     }
@@ -77,6 +101,9 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
         defer { log.finish() }
         let services = try await ConsoleSession.beforeScreen(isEphemeral: isEphemeral) { [broker] in
             try await broker.start(defaultPort: 5672, login: remote.login, tls: broker.tls.load(log), log: log)
+        }
+        settings.diagnosis.followLog = {
+            await BrokerLog([.recent { Array(log.refusals.text.utf8) }]).follow(report: $0)
         }
         settings.amqpAddress = services.amqpDescription
         if Screen.isAvailable {

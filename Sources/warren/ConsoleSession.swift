@@ -92,12 +92,13 @@ struct ConsoleSession {
 
     /// Runs the console on its own thread, because the screen blocks it: the threads of Swift's tasks must not be
     /// blocked.
-    private static func onItsOwnThread<Value: Sendable>(
-        _ work: @escaping @Sendable () throws -> Value
+    static func onItsOwnThread<Value: Sendable>(
+        isLastScreen: Bool = true, _ work: @escaping @Sendable () throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             let thread = Thread {
                 continuation.resume(with: Result { try work() })
+                guard isLastScreen else { return }
                 // Keep this thread alive with signals unblocked, so that a signal can end the process if the shutdown
                 // hangs.
                 Screen.unblockSignals()

@@ -70,6 +70,11 @@ struct EndpointOptions: ParsableArguments {
         return address.withoutLogin
     }
 
+    /// Without the invalid ones, which are reported on connecting.
+    private var parsedAddresses: [BrokerAddress] {
+        addresses.compactMap { try? BrokerAddress($0, allowsInsecure: insecure) }
+    }
+
     /// The first given option that applies only to a remote broker; nil if there is none.
     var firstGivenOption: String? {
         let options = [
@@ -97,6 +102,7 @@ struct EndpointOptions: ParsableArguments {
         }
         var options = self
         options.addresses += words
+        options.vhost = vhost ?? options.parsedAddresses.lazy.compactMap(\.vhost).first
         try options.validate()
         return options
     }
@@ -164,8 +170,7 @@ struct EndpointOptions: ParsableArguments {
         var savedContext = try Failure.reading("--context") {
             try context.map { try ContextFile.load(path: nil, environment: environment).context(named: $0) }
         }
-        let hasLoginOptions = login.user != nil || login.passwordFile != nil
-        if savedContext?.token != nil, hasLoginOptions {
+        if savedContext?.token != nil, login.isGiven {
             throw Failure("this context logs in with a token: leave out --user and --password-file", .usage)
         }
         // If `--user` names another user, drop the context's password, which belongs to the context's user.
@@ -199,7 +204,7 @@ struct EndpointOptions: ParsableArguments {
 
     /// The user name from the URL, the context, `--user` or the environment; nil if there is none.
     private func user(of plan: RemoteTarget.Plan) throws -> String? {
-        let urls = addresses.compactMap { try? EndpointURL($0) }
+        let urls = parsedAddresses.compactMap { try? EndpointURL($0.urls[0]) }
         let usersInURLs = urls.compactMap(\.user)
         if let user = login.user, usersInURLs.contains(where: { $0 != user }) {
             throw Failure("--user and the URL specify different users: remove the login from the URL", .usage)

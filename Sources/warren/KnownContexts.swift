@@ -23,6 +23,8 @@ struct KnownContexts {
         labels = contexts.map(ContextLabel.init)
     }
 
+    var isEmpty: Bool { labels.isEmpty }
+
     /// Adds the broker that the console starts on to the list of contexts. Returns a copy of that broker whose settings
     /// include the whole list.
     mutating func add(first broker: ConsoleBroker) -> ConsoleBroker {

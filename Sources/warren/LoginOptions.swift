@@ -16,6 +16,8 @@ struct LoginOptions: ParsableArguments {
         }
     }
 
+    var isGiven: Bool { user != nil || passwordFile != nil }
+
     /// `--password-file`, if it can be read more than once.
     var source: PasswordSource? { passwordFile.flatMap { $0 == StandardStream.name ? nil : .file($0) } }
 

@@ -1,7 +1,8 @@
 import Foundation
 import WarrenProxy
 
-/// The address of a management API as the user types it: a whole URL, or a host with or without a port.
+/// The address of a management API as the user types it: a whole URL, a host with or without a port, or the AMQP URL of
+/// an application.
 package struct BrokerAddress: Hashable, Sendable {
     /// Why a text is not an address, and what to write instead. Never contains a login.
     package struct Invalid: Error, Hashable, CustomStringConvertible {
@@ -17,6 +18,8 @@ package struct BrokerAddress: Hashable, Sendable {
     package let hasScheme: Bool
     /// Whether plain HTTP was left out of ``urls``, because it would send the password unencrypted over the network.
     package let lacksPlainHTTP: Bool
+    /// The vhost that an AMQP URL names.
+    package var vhost: String?
 }
 
 extension BrokerAddress {
@@ -56,43 +59,60 @@ extension BrokerAddress {
         let pieces = text.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
         let scheme = pieces.count == 2 ? pieces[0].lowercased() : nil
         let afterScheme = pieces.last ?? ""
-        try Self.checkScheme(scheme, followedBy: afterScheme)
+        guard [nil, "http", "https", "amqp", "amqps"].contains(scheme) else {
+            throw Invalid(description: "an address starts with https://, http://, amqps://, amqp:// or a host name")
+        }
         let authority = afterScheme.prefix { !"/?#".contains($0) }
         if scheme != nil {
             // An "@" after the authority suggests a login that contains an unescaped "/", "?" or "#".
             guard !afterScheme.dropFirst(authority.count).contains("@") else {
                 throw Invalid(description: "the login in this URL cannot be read; leave it out, and use --user")
             }
-            // Called only to throw if the host or the port is invalid.
-            _ = try Self.split(Self.withoutLogin(authority))
-            self.init(url: text)
+            let (host, port) = try Self.split(Self.withoutLogin(authority))
+            guard scheme == "amqp" || scheme == "amqps" else {
+                self.init(url: text)
+                return
+            }
+            self.init(
+                login: authority.dropLast(Self.withoutLogin(authority).count), host: host,
+                port: try Self.managementPort(for: port, at: host), allowsInsecure: allowsInsecure)
+            vhost = try Self.vhost(in: afterScheme.dropFirst(authority.count))
             return
         }
         let (host, port) = try Self.hostAndPort(inSchemeless: text, authority: authority)
-        let httpURLs = ["http://\(host):\(port ?? Self.httpPort)"]
+        self.init(login: "", host: host, port: port, allowsInsecure: allowsInsecure)
+    }
+
+    /// - Parameter login: Empty, or percent-encoded and with its "@".
+    private init(login: Substring, host: Substring, port: Int?, allowsInsecure: Bool) {
+        let httpURLs = ["http://\(login)\(host):\(port ?? Self.httpPort)"]
         let httpsPorts = port.map { [$0] } ?? [Self.httpsPort, 443]
-        let httpsURLs = httpsPorts.map { "https://\(host):\($0)" }
+        let httpsURLs = httpsPorts.map { "https://\(login)\(host):\($0)" }
         let isLoopback = HostName(host).isLoopback
         let loopbackURLs: [String] = httpURLs + httpsURLs.prefix(1)
         let remoteURLs = allowsInsecure ? httpsURLs + httpURLs : httpsURLs
         self.init(
             urls: isLoopback ? loopbackURLs : remoteURLs,
-            name: String(authority), hasScheme: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
+            name: host + (port.map { ":\($0)" } ?? ""), hasScheme: false, lacksPlainHTTP: !isLoopback && !allowsInsecure
+        )
     }
 
-    /// Throws unless the scheme is missing or is one of HTTP's. For AMQP, the error suggests the management address.
-    private static func checkScheme(_ scheme: String?, followedBy afterScheme: Substring) throws(Invalid) {
-        if scheme == "amqp" || scheme == "amqps" {
-            let hostAndPort = Self.withoutLogin(afterScheme).prefix { !"/?#".contains($0) }
-            let host = hostAndPort.replacing(/:[0-9]*$/, with: "")
-            let managementPort = scheme == "amqp" ? Self.httpPort : Self.httpsPort
-            throw Invalid(
-                description: "this is an AMQP address, and Warren needs the management API; "
-                    + "try \(host):\(managementPort)")
+    /// Nil for the usual ports. Beside an unusual one they are not tried, because another broker may listen there.
+    private static func managementPort(for amqpPort: Int?, at host: Substring) throws(Invalid) -> Int? {
+        guard let amqpPort, !(amqpPorts + [httpPort, httpsPort]).contains(amqpPort) else { return nil }
+        guard amqpPort + managementPortOffset <= UInt16.max else {
+            throw Invalid(description: "AMQP port \(amqpPort) does not tell the management port; use \(host):PORT")
         }
-        guard scheme == nil || scheme == "http" || scheme == "https" else {
-            throw Invalid(description: "a management address starts with https://, http:// or a host name")
+        return amqpPort + managementPortOffset
+    }
+
+    /// The vhost in the path of an AMQP URL; nil if it names none.
+    private static func vhost(in pathAndQuery: Substring) throws(Invalid) -> String? {
+        let encoded = pathAndQuery.prefix { !"?#".contains($0) }.dropFirst()
+        guard let name = encoded.removingPercentEncoding else {
+            throw Invalid(description: "the vhost in this URL cannot be read; write a % as %25")
         }
+        return name.isEmpty ? nil : name
     }
 
     /// Parses an address without a scheme. Throws if it has a login or a path, or names an AMQP port.

@@ -59,3 +59,19 @@ func tunnelPorts() throws {
     #expect(try ports("url: https://mq, proxy: socks5h://localhost:1080") == ["localhost:1080"])
     #expect(throws: FileError.self) { try ports("url: https://mq") }
 }
+
+@Test(
+    "an AMQP URL stands for the management port of its host, with its login and vhost, and for plain HTTP only here",
+    arguments: [
+        (
+            "amqp://a:b%40@mq:5672/shop%2Feu?heartbeat=5", ["https://a:b%40@mq:15671", "https://a:b%40@mq:443"],
+            "shop/eu"
+        ),
+        ("amqps://mq/", ["https://mq:15671", "https://mq:443"], nil),
+        ("amqp://[::1]:5673/%2F", ["http://[::1]:15673", "https://[::1]:15673"], "/"),
+    ] as [(String, [String], String?)])
+func pastedURL(text: String, urls: [String], vhost: String?) throws {
+    let address = try BrokerAddress(text, allowsInsecure: false)
+    #expect(address.urls == urls)
+    #expect(address.vhost == vhost && !address.name.contains("@"))
+}

@@ -100,8 +100,8 @@ def test_a_bare_word_is_a_subcommand(binary, words, advice):
     ("mq:0", "1 to 65535"), ("mq:65536", "1 to 65535"), ("mq:", "1 to 65535"), ("mq:+1", "1 to 65535"), ("[::1]1", "1 to 65535"),
     ("https://mq:99999999999999999999", "1 to 65535"), (":15672", "host is missing"), ("https://", "host is missing"),
     ("m\x1b[2Jq.example", "invalid character"), ("ops:s3cret@mq", "--user"), ("https://ops:s3cret/@mq", "--user"),
-    ("mq.example/rabbitmq", "full URL"), ("ftp://mq", "starts with https://"), ("amqp://ops:s3cret@mq:5672/%2F", "try mq:15672"),
-    ("amqps://[::1]", "try [::1]:15671"), ("localhost:5672", "AMQP port, and Warren needs the management port; try localhost:15672"),
+    ("mq.example/rabbitmq", "full URL"), ("ftp://mq", "starts with https://"), ("amqp://ops:s3cret@mq:60000/%2F", "use mq:PORT"),
+    ("amqp://ops:s3cret@mq/100%", "write a % as %25"), ("localhost:5672", "AMQP port, and Warren needs the management port; try localhost:15672"),
 ])
 def test_a_wrong_address_gets_advice(binary, address, advice):
     errors = fails(2, binary, address)
