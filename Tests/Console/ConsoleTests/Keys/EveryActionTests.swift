@@ -83,6 +83,9 @@ struct ActionCheck {
             .copyBody, .copies:
             try checkBrowsing()
         case .fix, .showDrill, .runDrill, .runAllDrills, .runDrillHere: checkReliability()
+        case .editQueue:
+            _ = press()
+            #expect(state.status?.text == "reading the settings of invoices …")
         case .unbind:
             _ = press()
             #expect(state.status?.text.hasPrefix("unbind: choose a binding") == true)

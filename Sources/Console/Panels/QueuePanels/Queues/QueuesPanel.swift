@@ -11,7 +11,10 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     package static let noTarget = "no queue is selected"
     package static let paneStarts = QueuePane.allCases.map(\.firstLine)
     package static let actions = PanelActions(
-        both: [.purgeQueue, .deleteQueue, .undo, .browse, .tailQueue, .move, .convert, .bind, .publish, .chartSpan],
+        both: [
+            .editQueue, .purgeQueue, .deleteQueue, .undo, .browse, .tailQueue, .move, .convert, .bind, .publish,
+            .chartSpan,
+        ],
         list: [.mark, .markRange, .markAll, .invertMarks, .declareQueue, .copies, .openFile, .fold],
         detail: [.unbind, .addReplica, .removeReplica, .transferLeader])
 
