@@ -13,12 +13,12 @@ import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenRemote
 
-/// `warren queues`: lists, declares and purges queues, so that scripts can do the console's most common tasks.
+/// `warren queues`: lists, declares, edits, purges and deletes queues, so that scripts can do the console's most common tasks.
 struct QueuesCommand: Subcommand {
     static let configuration = CommandConfiguration(
-        commandName: "queues", abstract: "List, declare or purge queues.",
+        commandName: "queues", abstract: "List, declare, edit, purge or delete queues.",
         discussion: "For everything else that a script may do to a broker, use rabbitmqadmin.",
-        subcommands: [List.self, Declare.self, Purge.self])
+        subcommands: [List.self, Declare.self, Edit.self, Purge.self, Delete.self])
     static let helpPage = HelpPage(examples: [
         "warren queues list localhost --filter 'ready>0'": "the queues that have ready messages",
         "warren queues purge localhost orders": "ask, then delete the ready messages of orders",
@@ -176,19 +176,62 @@ struct QueuesCommand: Subcommand {
         func run() async throws {
             try await change.run(on: words, asksAlways: true) { ids, _, target in
                 guard keepCopy else { return ids.map { .purgeQueue($0, isReviewed: change.dryRun || !change.yes) } }
-                if target.context?.allowsCopies == false {
-                    throw Failure("the context does not allow copies of messages", .no)
-                }
-                let log = ActionLog.standard
-                return ids.map { id in
-                    let path = "\(log.copies(of: target.name))/\(id.fileName(at: Date())).jsonl"
-                    return QueueCopy(queue: id, path: path, notes: log.restoreNotes).purge
-                }
+                return try copies(of: ids, on: target).map(\.purge)
             }
         }
     }
 
-    /// The options and the logic that the `declare` and `purge` subcommands share.
+    struct Delete: AsyncParsableCommand, LoggingCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "delete", abstract: "Delete queues with their messages.",
+            usage: "warren queues delete [<options>] <address> <queue> ...",
+            discussion: """
+                It takes exact names in one vhost, never a filter. It says what each deletion destroys and asks first. If one \
+                of the queues does not exist or cannot be deleted, none is deleted.
+                """)
+        static let helpPage = HelpPage(
+            examples: [
+                "warren queues delete localhost orders --dry-run": "say what a deletion would destroy",
+                "warren queues delete localhost orders --if-empty --yes": "delete it only if it has no messages",
+            ], unusedOptions: [HelpPage.metrics])
+
+        @Argument(help: ChangeOptions.wordsHelp) var words: [String] = []
+        @Flag(help: "Delete a queue only if it has no messages.") var ifEmpty = false
+        @Flag(help: "Delete a queue only if it has no consumers.") var ifUnused = false
+        @Flag(help: "Save the messages to a file first. The console's U key restores them.") var keepCopy = false
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var logging: LogOptions
+
+        func validate() throws {
+            if keepCopy, ifEmpty || ifUnused {
+                throw ValidationError("--keep-copy cannot be combined with --if-empty or --if-unused")
+            }
+        }
+
+        func run() async throws {
+            try await change.run(on: words, asksAlways: true) { ids, endpoint, target in
+                for id in ids where ifEmpty {
+                    do throws(EndpointError) { try await endpoint.reader.requireNoMessages(in: id) } catch {
+                        throw Failure("delete \(id.name): \(error.reason); nothing was changed", error.changeStatus)
+                    }
+                }
+                guard keepCopy else { return ids.map { .deleteQueue($0, ifEmpty: ifEmpty, ifUnused: ifUnused) } }
+                return try copies(of: ids, on: target).map(\.deletion)
+            }
+        }
+    }
+
+    /// The files for `--keep-copy`.
+    private static func copies(of ids: [QueueID], on target: RemoteTarget) throws(Failure) -> [QueueCopy] {
+        if target.context?.allowsCopies == false { throw Failure("the context does not allow copies of messages", .no) }
+        let log = ActionLog.standard
+        return ids.map { id in
+            let path = "\(log.copies(of: target.name))/\(id.fileName(at: Date())).jsonl"
+            return QueueCopy(queue: id, path: path, notes: log.restoreNotes)
+        }
+    }
+
+    /// The options and the logic that the subcommands for changes share.
     struct ChangeOptions: ParsableArguments {
         typealias Orders = ([QueueID], RemoteEndpoint, RemoteTarget) async throws -> [ChangeOrder]
 
@@ -207,7 +250,11 @@ struct QueuesCommand: Subcommand {
         ///   - words: The broker's address and the names of the queues.
         ///   - asksAlways: Whether even a harmless change needs confirmation.
         ///   - needsVhosts: Whether `makeOrders` reads the vhosts.
-        func run(on words: [String], asksAlways: Bool, needsVhosts: Bool = false, _ makeOrders: Orders) async throws {
+        ///   - risk: What may happen if a signal does not leave a change the time to stop.
+        func run(
+            on words: [String], asksAlways: Bool, needsVhosts: Bool = false,
+            risk: String = "a copy may have messages that are still in their queue", _ makeOrders: Orders
+        ) async throws {
             let anyNumberOfQueues = words.count
             let operands = try Operands(words, ["QUEUE"], more: anyNumberOfQueues, at: remote, for: .changing)
             let reads = SharedReads()
@@ -234,7 +281,7 @@ struct QueuesCommand: Subcommand {
                     if !yes { try await confirm(plans.filter(isShown), changes) }
                     try await changes.carryOut(
                         plans, areCurrent: yes || !plans.contains(where: isShown),
-                        risk: "a copy may have messages that are still in their queue")
+                        risk: risk)
                 }
                 if let omission { throw omission }
             }

@@ -1,12 +1,12 @@
 import WarrenBasics
-import WarrenManagementModel
+package import WarrenManagementModel
 
 extension BrokerReader {
     /// Checks that a classic queue is empty before it is deleted, because the broker's own `if-empty` ignores
     /// unacknowledged messages.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the queue has ready or unacknowledged messages, or if the
     ///   broker does not report its message count.
-    func requireNoMessages(in id: QueueID) async throws(EndpointError) {
+    package func requireNoMessages(in id: QueueID) async throws(EndpointError) {
         let queue = try await fresh.queue(id, with: .counts)
         if queue.messages == 0 { return }
         guard let ready = queue.messagesReady, let unacked = queue.messagesUnacknowledged else {

@@ -42,7 +42,8 @@ struct QueueRemoval: Sendable {
             throw .notFound("queue '\(ids[0].name)' in vhost '\(ids[0].vhost)'")
         }
         if isDeletion {
-            if let reason = queue.deletionRefusal { throw .notBegun("the deletion", reason: reason) }
+            let refusal = queue.exclusiveRefusal ?? queue.deletionRefusal ?? queue.majorityRefusal(among: nodes)
+            if let reason = refusal { throw .notBegun("the deletion", reason: reason) }
         } else if let reason = queue.purgeRefusal(among: nodes) {
             throw .notBegun("the purge", reason: reason)
         }
