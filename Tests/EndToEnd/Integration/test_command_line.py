@@ -16,6 +16,7 @@ READING = {
     "check": ["--for=0"], "audit": [], "snapshot": [], "queues list": [],
     "definitions export": [("FILE", "NEW")], "definitions diff": [("FILE", "definitions.json")]}
 CHANGING = {
+    "queues edit": [("QUEUE", "orders"), "--max-length=5"], "queues delete": [("QUEUE", "orders")],
     "definitions import": [("FILE", "definitions.json")],
     "queues declare": [("QUEUE", "orders")], "queues purge": [("QUEUE", "orders")],
     "messages save": [("QUEUE", "orders"), ("FILE", "NEW")], "messages restore": [("FILE", "messages.jsonl")],

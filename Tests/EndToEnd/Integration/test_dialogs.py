@@ -153,6 +153,15 @@ def declare_dead_differently(shop):
     shop.place.declare("dead", "quorum", message_ttl=3_600_000)
 
 
+def give_dead_an_argument(shop):
+    bodies = [body for _, _, body in shop.place.take("dead")]
+    shop.place.channel.queue_delete("dead")
+    declare_dead_differently(shop)
+    for body in bodies:
+        shop.place.channel.basic_publish("", "dead", body)
+    shop.place.wait("dead", DEAD_LETTERS)
+
+
 def expect_dead_restored(shop):
     shop.place.wait("dead", DEAD_LETTERS)
     assert "refund.*" in [binding["routing_key"] for binding in shop.place.api("GET", "queues", "/dead/bindings")]
@@ -177,6 +186,9 @@ CASES = {
     "undo a delete into a queue with other arguments": Case(
         "undo", [*select("queues", "dead"), CTRL_D, Shows("keep a copy"), UP, " ", Says("saved to a copy"), *TICK, "y", Shows("brings it back"),
                  declare_dead_differently, "u", Says("dead already exists"), "y", expect_dead_restored], bind_dead),
+    "limit a busy queue": Case("edit-queue", [*select("queues", "work"), "e", Says("max length"), "100000", Says("by policy, at once.*will refuse publishes"), *SUBMIT]),
+    "rebuild": Case("edit-queue", [*select("queues", "dead"), "e", Says("an argument"), "\t\t\t", "2h", Says("needs a rebuild.*old arguments"), *SUBMIT,
+                                   *TICK, "y", Shows("20 messages moved")], give_dead_an_argument),
     "convert": Case("convert", [*select("queues", "dead"), "Q", Says("Converts dead"), "y", Shows("20 messages moved")]),
     "move": Case("move", [*select("queues", "work"), "M", "spare", Says(r"All ready messages \(\d+ now\) to spare"), *SUBMIT]),
     "send back": Case("move", [*select("queues", "dead"), Shows("holds 20 dead letters"), "M", Says("read first"), *SUBMIT, Says("20 to work"), "y", Shows("20 messages moved")]),

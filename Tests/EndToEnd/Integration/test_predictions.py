@@ -1,7 +1,7 @@
-"""Every message that a change of policies costs was predicted: a certain loss with its count, a possible one with its condition.
+"""Every message that a change of policies or an edit of a queue costs was predicted: a certain loss with its count, a possible one with its condition.
 
 As in test_message_safety.py, each case builds a random queue and an untouched twin. Warren predicts a random change of the
-queue's policies, and the change is made. Clients then use both queues in the same way, step by step. The broker's counts show
+queue's policies, or a random edit, and the change is made. Clients then use both queues in the same way, step by step. The broker's counts show
 after each step how many messages are gone. If the queue has lost more than its twin, the prediction must have said why.
 
 A failure names its case; `--seed CASE --rounds 1` replays it.
@@ -235,6 +235,59 @@ class Run:
         return seen or {"no loss"}
 
 
+class EditCase(Case):
+    """The change is a `warren queues edit`, which uses a policy or rebuilds the queue."""
+
+    def __init__(self, number, release):
+        super().__init__(number, release)
+        del self.changed, self.definition
+        rng = random.Random(f"edit {number}")
+        self.has_shared_policies = rng.random() < 0.6
+        choices = {"max-length-bytes": ["--max-bytes", rng.choice(["none", rng.randint(2, 30) * BODY_BYTES + 900])]}
+        if self.kind == "stream":
+            choices["max-age"] = ["--max-age", rng.choice(["none", "2h"])]
+        else:
+            routes = [["--no-dead-letters"], ["--dead-letter-queue", "work.dead"], *(["--dead-letter-exchange", name] for name in ("kept", "nowhere"))]
+            choices |= {"max-length": ["--max-length", rng.choice(["none", rng.randint(1, 5), rng.randint(6, 30)])],
+                        "overflow": ["--overflow", rng.choice(["drop-head", "reject-publish"])],
+                        "message-ttl": ["--message-ttl", rng.choice(["none", "0", "30m", "2h"])], "dead-letter-exchange": rng.choice(routes)}
+        if self.kind == "quorum":
+            choices["delivery-limit"] = ["--delivery-limit", rng.choice(["none", 0, 1, 7])]
+        # Most edits include a setting that an argument fixes, so that many of them are rebuilds.
+        fixed = [key for key in choices if key in self.arguments and rng.random() < 0.8]
+        keys = dict.fromkeys(fixed[:2] + rng.sample(sorted(choices), rng.randint(0 if fixed else 1, 2)))
+        self.options = [str(word) for key in keys for word in choices[key]] + ["--shared-policy"] * (rng.random() < 0.3)
+        # A rebuild waits 15 seconds for a client that holds messages, before it is refused.
+        if fixed and (release == "warren" or rng.random() < 0.9):
+            self.unacked = 0
+
+
+class EditRun(Run):
+    def policy(self, side, name, settings):
+        return super().policy(side, name, settings) | ({"pattern": f"^{side}(-.*)?$"} if self.case.has_shared_policies else {})
+
+    def change(self, side):
+        if side == "work":
+            risks = [word for risk in ("lost-messages", "lost-routes", "refused-declarations") for word in ("--accept", risk)]
+            self.plan = self.place.warren("queues", "edit", side, *self.case.options, *risks, "--dry-run")
+            self.result = self.place.warren("queues", "edit", side, *self.case.options, *risks, "--yes")
+            # An edit that was refused or rolled back may cost nothing.
+            self.prediction = " ".join(self.plan.stdout.split()) if self.result.returncode == 0 else ""
+
+    def judge(self):
+        said = self.result.stdout + self.result.stderr
+        assert self.result.returncode in (0, 1) and "not finished" not in said, f"the edit ended with {said!r}"
+        assert self.plan.returncode == 0 or self.result.returncode == 1, "the dry run was refused, but the edit was not"
+        outcomes = {"rolled back": "rolled back", "rebuilt with": "rebuilt", "already has": "unchanged", ": accepted": "by policy"}
+        outcome = next((name for text, name in outcomes.items() if text in said), "refused")
+        if outcome in ("refused", "rolled back"):
+            print(f"{self.case.number} {outcome}: {said.strip().splitlines()[-2:]}")
+        return super().judge() | {f"edit: {outcome}"}
+
+
+CHANGES = {"policy": (Case, Run), "edit": (EditCase, EditRun)}
+
+
 def settled_counts(broker, runs, report_seconds):
     """The messages of each queue, once two successive reports agree."""
     def is_settled():
@@ -249,12 +302,13 @@ def settled_counts(broker, runs, report_seconds):
     return readings[-1]
 
 
-def run_batch(broker, release, binary, folder, numbers):
+def run_batch(broker, release, binary, folder, numbers, change):
+    case_type, run_type = CHANGES[change]
     with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(6) as pool:
         runs = []
         for number in numbers:
             (folder / str(number)).mkdir()
-            runs.append(Run(Case(number, release), stack.enter_context(contextlib.closing(Place(broker, binary, folder / str(number))))))
+            runs.append(run_type(case_type(number, release), stack.enter_context(contextlib.closing(Place(broker, binary, folder / str(number))))))
         for step in ["build", *CONDITIONS]:
             list(pool.map(lambda run: [getattr(run, step)(side) for side in SIDES], runs))
             counts = settled_counts(broker, runs, 0.3 if release == "warren" else REPORT_SECONDS)
@@ -266,11 +320,12 @@ def run_batch(broker, release, binary, folder, numbers):
 @pytest.mark.parametrize("product, release, cases", [
     ("warren", "3.10", 10), *(pytest.param(*broker, 300, marks=pytest.mark.long) for broker in [("warren", "3.10"), ("rabbitmq", "3.13"), ("rabbitmq", "4.3")])],
     indirect=["release"])
-def test_every_message_that_a_change_of_policies_costs_was_predicted(product, release, cases, request, binary, tmp_path, seed, pytestconfig):
+@pytest.mark.parametrize("change", CHANGES)
+def test_every_message_that_a_change_costs_was_predicted(change, product, release, cases, request, binary, tmp_path, seed, pytestconfig):
     numbers = range(seed, seed + (pytestconfig.option.rounds or cases))
     broker, seen, failures = request.getfixturevalue(product), collections.Counter(), []
     for start in range(0, len(numbers), BATCH):
-        for run in run_batch(broker, "warren" if product == "warren" else release, binary, tmp_path, numbers[start:start + BATCH]):
+        for run in run_batch(broker, "warren" if product == "warren" else release, binary, tmp_path, numbers[start:start + BATCH], change):
             try:
                 seen.update(run.judge())
             except AssertionError as error:
