@@ -69,6 +69,14 @@ def test_each_command_keeps_to_its_requests(new_rabbitmq, new_place, release):
     assert counted == REQUESTS
 
 
+def test_raising_the_limit_of_one_queue_reads_no_long_list(place):
+    place.policy("limits", "^orders", {"max-length": 10, "overflow": "reject-publish"})
+    done, requests = requests_of(place, 3000, "queues", "edit", "orders", "--max-length", "20", "--yes")
+    print(*requests, sep="\n")
+    assert done.returncode == 0 and "PUT /api/policies/V/orders" in requests, done
+    assert not list(filter(LONG_LIST.fullmatch, requests))
+
+
 def test_a_move_reads_each_list_once(place):
     place.publish("orders.dlq", 5)
     done, requests = requests_of(place, 3000, "messages", "move", "orders.dlq", "--to", "orders", "--yes")

@@ -101,6 +101,7 @@ struct QueueEditTests {
     func name() throws {
         let name = "ord$(?#copy except a)"
         let own = try #require(try edit([.messageTTL: "5m"], of: name).policyChange?.new)
+        #expect(own.onlyQueue?.name == name && shared.onlyQueue == nil)
         #expect(own.ownKeys == nil && own.pattern == #"^ord\$\(\?#copy except a\)$"#)
         #expect(try edit([.messageTTL: "5m"], of: name, under: [shared]).policyChange?.new?.ownKeys == ["message-ttl"])
     }

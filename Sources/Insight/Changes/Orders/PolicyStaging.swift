@@ -46,7 +46,8 @@ struct PolicyStaging {
         let (policies, queues) = try await concurrently { () throws(EndpointError) in
             try await endpoint.reader.policies(in: policy.vhost)
         } and: { () throws(EndpointError) in
-            try await endpoint.reader.queues(in: policy.vhost)
+            guard let queue = policy.onlyQueue else { return try await endpoint.reader.queues(in: policy.vhost) }
+            return try await endpoint.reader.queues([queue], with: .counts)
         }
         let before = PolicyIndex(policies, on: broker)
         let others = policies.filter { $0.id != policy.id || $0.isOperator != policy.isOperator }

@@ -9,26 +9,41 @@ extension SideEffectFinder {
     mutating func applyPolicies() throws(Part) {
         // A list that has not been read yet makes the whole prediction start over once it has been fetched. So require
         // all lists first, to avoid matching the policies' patterns again and again.
-        for vhost in edits.vhostsWithNewPolicies { try topology.requireLists(of: vhost) }
-        for vhost in edits.vhostsWithNewPolicies { try applyPolicies(in: vhost) }
+        let onlyQueue = try onlyQueueWithNewPolicy()
+        for vhost in edits.vhostsWithNewPolicies where onlyQueue == nil { try topology.requireLists(of: vhost) }
+        for vhost in edits.vhostsWithNewPolicies { try applyPolicies(in: vhost, onlyTo: onlyQueue) }
+    }
+
+    /// The queue that the changes of policies concern, if they can concern nothing else. No list is needed then.
+    private func onlyQueueWithNewPolicy() throws(Part) -> QueueID? {
+        guard edits.policies.count == 1, let (key, newPolicy) = edits.policies.first else { return nil }
+        let versions = try topology.policies(in: key.id.vhost).filter(edits.replaces) + [newPolicy].compactMap { $0 }
+        let queues = Set(versions.map(\.onlyQueue))
+        return queues.count == 1 ? versions[0].onlyQueue : nil
     }
 
     /// Compares the policy that each exchange and queue of a vhost has now with the one that it will get, and records
     /// the effects of the differences.
-    private mutating func applyPolicies(in vhost: String) throws(Part) {
+    private mutating func applyPolicies(in vhost: String, onlyTo onlyQueue: QueueID?) throws(Part) {
         let broker = try topology.broker()
         let policies = try topology.policies(in: vhost)
         let before = PolicyIndex(policies, on: broker)
         let after = PolicyIndex(edits.applied(to: policies, in: vhost), on: broker)
         let replacedMirrorPolicies = policies.filter { edits.replaces($0) && $0.definition["ha-mode"] != nil }
-        try findLinksWithNewPolicy(in: vhost, before: before, after: after)
-        try warnOfReplacedExchangePolicies(in: vhost, before: before, after: after)
-        try warnOfShards(in: vhost, before: before, after: after)
-        try countQueuesUnderSetPolicies(in: vhost, after: after)
+        let queues: [QueueInfo]
+        if let onlyQueue {
+            queues = [try topology.settings(of: onlyQueue)].compactMap { $0 }
+        } else {
+            queues = try topology.queues(in: vhost)
+            try findLinksWithNewPolicy(in: vhost, before: before, after: after)
+            try warnOfReplacedExchangePolicies(in: vhost, before: before, after: after)
+            try warnOfShards(in: vhost, before: before, after: after)
+        }
+        countUnderSetPolicies(queues, after: after)
         var newlyLimitedQueues: [(QueueID, QueueRules)] = []
         var newDeadLetterSources: [QueueID] = []
         // Skip queues that are being converted, because their conversion plans describe the effects.
-        for queue in try topology.queues(in: vhost) where edits.newQueues[queue.id] == nil {
+        for queue in queues where edits.newQueues[queue.id] == nil {
             if queue.type == .stream { warnOfOverdueSegments(of: queue, before: before, after: after, on: broker) }
             let old = before.choice(for: queue)
             let new = after.choice(for: queue)
@@ -51,6 +66,12 @@ extension SideEffectFinder {
             if oldRules.keepsDeadLetters { try followWaitingDeadLetters(of: queue.id, from: oldRules, to: rules) }
             if rules.deadLettersMore(than: oldRules) { newDeadLetterSources.append(queue.id) }
             newRules[queue.id] = rules
+            if onlyQueue != nil, queue.type != .stream, !rules.deadLettersMore(than: oldRules) {
+                let limitKeys = SideEffectReader.limitKeys
+                raisesLimitsOfOneQueue =
+                    old.definition.filter { !limitKeys.contains($0.key) }
+                    == new.definition.filter { !limitKeys.contains($0.key) }
+            }
             let isStaged = after.policies(of: queue).contains { edits.replaces($0) && $0.limitsAndRefuses }
             if mayPushOutMessages(of: queue, from: oldRules, to: rules, isStaged: isStaged, on: broker) {
                 newlyLimitedQueues.append((queue.id, rules))
@@ -84,9 +105,9 @@ extension SideEffectFinder {
     }
 
     /// Counts the queues that a policy which is set will apply to, unless a pattern cannot be evaluated.
-    private mutating func countQueuesUnderSetPolicies(in vhost: String, after: PolicyIndex) throws(Part) {
+    private mutating func countUnderSetPolicies(_ queues: [QueueInfo], after: PolicyIndex) {
         guard after.ignoredPolicies.isEmpty else { return }
-        let count = try topology.queues(in: vhost).count { after.policies(of: $0).contains(where: edits.replaces) }
+        let count = queues.count { after.policies(of: $0).contains(where: edits.replaces) }
         effects.queuesUnderSetPolicies = (effects.queuesUnderSetPolicies ?? 0) + count
     }
 

@@ -25,6 +25,8 @@ struct SideEffectFinder {
     var requeuingQueues: [QueueID] = []
     /// The new rules of the queues whose policies change.
     var newRules: [QueueID: QueueRules] = [:]
+    /// Whether the changes of policies only raise or remove limits of a single queue.
+    var raisesLimitsOfOneQueue = false
     private(set) var findsExclusiveQueues = true
     var flow = MessageFlow()
     /// The routes that were followed already, because thousands of queues may share one dead-letter exchange.

@@ -32,7 +32,9 @@ struct SideEffectReader {
         var effects = finder.effects
         try addPlans(ofConversions: finder.conversions, to: &effects)
         try await addPlans(ofMoves: finder.moves, after: finder.edits, to: &effects)
-        for vhost in finder.edits.vhosts {
+        // A higher limit adds no way to lose messages, so the lists of a large vhost need not be read for it.
+        let needsAudit = changes.count > 1 || !finder.raisesLimitsOfOneQueue
+        for vhost in finder.edits.vhosts where needsAudit {
             do throws(EndpointError) {
                 try await audit(vhost, after: finder.edits, into: &effects)
             } catch let error where error != .cancelled {
@@ -79,9 +81,12 @@ struct SideEffectReader {
             if case .declareQueue(let id, _) = change { id } else { nil }
         }
         var parts: [TopologyExcerpt.Part] = [.policies(vhost), .forwarders]
-        if declared.count < changes.count || declared.count > BrokerReader.maxSingleReads {
+        let isSmall = (try? await endpoint.reader.isBrokerSmall()) == true
+        if !isSmall, changes.count == 1, case .setPolicy(let policy) = changes[0], let queue = policy.onlyQueue {
+            parts = [.policies(vhost), .settings(queue)]
+        } else if declared.count < changes.count || declared.count > BrokerReader.maxSingleReads {
             parts += [.queues(vhost), .exchanges(vhost), .bindings(.all(vhost: vhost))]
-        } else if (try? await endpoint.reader.isBrokerSmall()) == true {
+        } else if isSmall {
             parts.append(.queues(vhost))
         } else {
             parts += declared.map(TopologyExcerpt.Part.settings)
