@@ -20,6 +20,7 @@ CHANGING = {
     "definitions import": [("FILE", "definitions.json")],
     "queues declare": [("QUEUE", "orders")], "queues purge": [("QUEUE", "orders")],
     "messages save": [("QUEUE", "orders"), ("FILE", "NEW")], "messages restore": [("FILE", "messages.jsonl")],
+    "messages publish": [("QUEUE", "orders")], "messages tail": [("QUEUE", "orders")],
     "messages move": [("QUEUE", "orders"), "--to=other"], "messages convert": [("QUEUE", "orders")]}
 # These start a broker of their own, need none, or take it in another way. `watch` outlasts failures.
 OTHERS = {"console", "demo", "serve", "watch", "replay", "drill list", "drill run", "perf", "help"}
