@@ -38,6 +38,7 @@ Job = Callable[[str], float]
 SOURCE, TARGET = "benchmark.source", "benchmark.target"
 BODY = json.dumps({"order": 1, "items": [{"sku": f"A{item}", "count": item} for item in range(33)]}).ljust(1024)
 OVERVIEW_SECONDS = 60
+TAIL_RATE = 5000
 
 
 @dataclasses.dataclass
@@ -123,6 +124,35 @@ class Bench:
     def publish_anew(self) -> float:
         self.reset()
         return self.publish()
+
+    def publish_lines(self, program: str) -> float:
+        self.reset()
+        elapsed = seconds(program, "messages", "publish", self.url, SOURCE, "--lines", stdin=self.bodies)
+        self.wait_for(SOURCE, self.messages)
+        return elapsed
+
+    def publish_by_admin(self) -> float:
+        """rabbitmqadmin publishes one message with each start, so the time of a few is scaled up."""
+        job = self.admin("publish", "message", "--routing-key", SOURCE, "--payload", BODY)
+        return self.messages * statistics.median(job() for _ in range(10))
+
+    def tail(self, program: str) -> float:
+        """The time until a tail has printed all messages, which are published at a steady rate. It must skip none."""
+        self.reset()
+        self.change("POST", f"bindings/%2F/e/amq.direct/q/{SOURCE}", {"routing_key": SOURCE})
+        printed = self.new_file()
+        words = [program, "messages", "tail", self.url, SOURCE, "--count", self.messages, "--for", "10m"]
+        with printed.open("w") as file, subprocess.Popen(tethered(words), stdout=file, stderr=subprocess.PIPE, text=True) as tail:
+            assert tail.stderr and "tailing" in tail.stderr.readline()
+            began = time.perf_counter()
+            route = ["--exchange", "amq.direct", "--key", SOURCE]
+            seconds(program, "messages", "publish", self.url, *route, "--lines", "--rate", TAIL_RATE, stdin=self.bodies)
+            summary = tail.stderr.read()
+            elapsed = time.perf_counter() - began
+        with printed.open() as file:
+            assert ", 0 skipped" in summary and sum(1 for _ in file) == self.messages, summary
+        printed.unlink()
+        return elapsed
 
     def consume(self) -> float:
         """amqp-consume starts a process for each message, so a hundredth of them is measured."""
@@ -232,6 +262,9 @@ class Bench:
             ),
             Row("check", warren("check", statuses=verdicts)),
             Row("audit", warren("audit", statuses=verdicts)),
+            Row("messages publish", self.publish_lines, "amqp-publish", self.publish_anew),
+            beside_admin("messages publish", self.publish_lines, self.publish_by_admin),
+            Row(f"messages tail, {TAIL_RATE:,} a second", self.tail),
             Row(
                 "messages save",
                 warren("messages", "save", SOURCE, "NEW_FILE", "--take", "--yes", is_full=True),
