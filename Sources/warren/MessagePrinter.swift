@@ -27,6 +27,10 @@ final class MessagePrinter: Sendable {
     /// How often a caller looks whether the printer has ended.
     private static let waitInterval = Duration.milliseconds(10)
 
+    private static let bytesPerWrite = 32 << 10
+    /// How long the reader may take no message after a signal, before the rest is left out.
+    private static let patienceAfterSignal = Duration.seconds(2)
+
     private let state = Mutex(Status())
 
     var status: Status { state.withLock { $0 } }
@@ -55,7 +59,7 @@ final class MessagePrinter: Sendable {
         await wait()
         while status.end == nil {
             let before = status.printed
-            await Task { await wait(atMost: .seconds(1)) }.value
+            await Task { await wait(atMost: Self.patienceAfterSignal) }.value
             if status.printed == before { return }
         }
     }
@@ -69,8 +73,10 @@ final class MessagePrinter: Sendable {
                 continue
             }
             state.withLock { $0.unprinted += messages.count }
-            let lines = messages.compactMap { try? SavedMessage($0, from: queue).line(encoder) }
-            if let end = write(lines) { return end }
+            var unwritten = messages
+            while !unwritten.isEmpty {
+                if let end = writeSome(of: &unwritten, from: queue, encoder) { return end }
+            }
         }
         return .countReached
     }
@@ -81,19 +87,25 @@ final class MessagePrinter: Sendable {
         return poll(&output, 1, Self.idleMilliseconds) > 0
     }
 
-    /// Returns why the lines could not be written; nil if they were.
-    private func write(_ lines: [Data]) -> End? {
+    /// Prints the first messages, and removes them. Returns why that has failed; nil if it has not.
+    private func writeSome(of messages: inout ArraySlice<ReadMessage>, from queue: QueueID, _ encoder: JSONEncoder)
+        -> End?
+    {
         var text = Data()
-        for line in lines {
+        var lineCount = 0
+        while text.count < Self.bytesPerWrite, let message = messages.popFirst() {
+            // A message whose properties cannot be read stays counted as unprinted.
+            guard let line = try? SavedMessage(message, from: queue).line(encoder) else { continue }
             text.append(line)
             text.append(UInt8(ascii: "\n"))
+            lineCount += 1
         }
         do { try FileHandle.standardOutput.write(contentsOf: text) } catch {
             return isReaderGone() ? .readerGone : .failed(error.systemReason)
         }
         state.withLock {
-            $0.printed += lines.count
-            $0.unprinted -= lines.count
+            $0.printed += lineCount
+            $0.unprinted -= lineCount
         }
         return nil
     }

@@ -25,7 +25,7 @@ extension MessagesCommand {
                 "warren messages tail localhost billing --count 1 | jq -r .body": "the next message for a queue",
             ], unusedOptions: [HelpPage.metrics])
 
-        /// How many messages are printed with one write.
+        /// How many messages the printer takes at a time.
         private static let batch = 200
 
         @Argument(help: ArgumentHelp("The broker's address, then the queue.", valueName: "address-queue"))
