@@ -40,12 +40,11 @@ struct DecodeBody: PanelRequest {
     func hash(into hasher: inout Hasher) { hasher.combine(ticket) }
 
     func send(_ context: BrokerServices) {
-        Task {
-            let outcome = await run()
-            context.post([
-                MessagesPanel.change { if $0.feed?.ticket == ticket { $0.feed?.decoding?.outcome = outcome } }
-            ])
-        }
+        Task { context.post([reply(await run())]) }
+    }
+
+    func reply(_ outcome: BodyDecoding.Outcome) -> PanelEffect {
+        MessagesPanel.change { if $0.feed?.ticket == ticket { $0.feed?.decoding?.outcome = outcome } }
     }
 
     /// The variables that describe the message. A property that it lacks is empty.
