@@ -19,7 +19,7 @@ extension MessagesCommand {
             usage: "warren messages publish [<options>] <address> (<queue> | --exchange <name>) [<body>]",
             discussion: """
                 The body is the last argument, the content of --file, or standard input. Exits with 1 if a message was \
-                unroutable, refused or not confirmed, or if a reply did not come. It asks first only if the messages would \
+                unroutable, refused or not confirmed, or if a reply did not come. It asks first only if the messages could \
                 push others out of a queue.
                 """)
         static let helpPage = HelpPage(
@@ -64,6 +64,7 @@ extension MessagesCommand {
 
         func run() async throws {
             let (remote, queue, rest) = try route.operands(in: words, more: 1)
+            try checkEncodingOfArguments()
             let properties = try message.properties()
             if waitForReply, properties.json["reply_to"] != nil {
                 throw Failure("--wait-for-reply sets reply_to itself", .usage)
@@ -86,6 +87,14 @@ extension MessagesCommand {
                 }
                 for warning in properties.headerWarnings { Main.warn(warning) }
                 try await publish(order, bodies, from: lines ? input : nil, changes)
+            }
+        }
+
+        /// Swift replaces the bytes of an argument that are not UTF-8, which would alter the message.
+        private func checkEncodingOfArguments() throws(Failure) {
+            let arguments = UnsafeBufferPointer(start: CommandLine.unsafeArgv, count: Int(CommandLine.argc))
+            for case let argument? in arguments.dropFirst() where String(validatingCString: argument) == nil {
+                throw Failure("an argument is not UTF-8; pass a binary body with --file or on standard input", .usage)
             }
         }
 

@@ -127,7 +127,7 @@ def test_mistakes_a_dry_run_and_the_lock_publish_nothing(shop):
         "Did you mean reply_to?": ["q", "x", "--property=replyto=a"], "not name=value": ["q", "x", "--header=a"],
         "cannot be read": ["q", "--file", shop.folder], "leave out the body": ["q", "x", "--lines"],
         "does not exist": ["--exchange=gone", "x"], "at most 255 bytes": ["--exchange=shop", "--key", "k" * 256, "x"],
-        "--rate must be": ["q", "x", "--rate=0"]}
+        "--rate must be": ["q", "x", "--rate=0"], "not UTF-8": ["q", "a\udcffb"]}
     for reason, words in mistakes.items():
         code, text = publish(shop, *words)
         assert code == 2 and reason in text, text
