@@ -215,3 +215,11 @@ def test_a_look_without_a_copy_keeps_dead_letters_that_failed_more_often_than_th
     done = place.messages("move", "dead", "--to", "other", "--only", "key=none", "--no-copy", "--yes")
     assert done.returncode == 0, done
     assert place.ready("dead") == 1
+
+
+def test_an_empty_stream_can_be_deleted(rabbitmq, new_place):
+    place = new_place(rabbitmq)
+    place.declare("events", "stream")
+    place.wait_for_statistics("events", 0)
+    result = place.warren("queues", "delete", "events", "--yes")
+    assert result.returncode == 0 and place.api("GET", "queues") == [], result
