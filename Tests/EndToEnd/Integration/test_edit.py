@@ -220,7 +220,7 @@ def test_the_key_raises_the_limit_of_a_queue_that_has_a_consumer_but_does_not_un
     consumer.basic_qos(prefetch_count=1)
     consumer.basic_consume("orders", lambda *_: None)
     with place.console("orders") as console:
-        console.expect("Bindings")
+        console.expect("BINDINGS")
         console.press("e")
         console.expect("Edit orders", "policy limits")
         console.press("25")
@@ -231,7 +231,7 @@ def test_the_key_raises_the_limit_of_a_queue_that_has_a_consumer_but_does_not_un
         assert list(policies(place)) == ["limits"]
 
     with place.console("orders") as console:
-        console.expect("Bindings")
+        console.expect("BINDINGS")
         console.press("e")
         console.expect("Edit orders", "50,000")
         console.press("25")

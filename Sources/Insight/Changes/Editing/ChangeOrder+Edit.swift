@@ -49,7 +49,8 @@ extension QueueEdit {
     {
         let queue = try await EditableQueue.read(id, at: source.endpoint)
         guard let queue, (try? QueueEdit(queue, request)) == self else {
-            throw .notBegun("the edit", reason: "the queue's settings have changed since they were read; edit it again")
+            throw .notBegun(
+                "the edit", reason: "the queue's settings have changed since they were read; start the edit again")
         }
         let sentences = [decision, policySentence(queueCount: effects.queuesUnderSetPolicies)].compactMap { $0 }
         var radius = BlastRadius { _ in sentences }
@@ -78,8 +79,9 @@ extension QueueEdit {
         let name = policyChange.id.name
         if policyChange.new == nil { return "Clears the policy \(name), which has no key left." }
         if let detachedFrom {
-            return
-                "\(id.name) gets the policy \(name), a copy of \(detachedFrom), and no longer follows \(detachedFrom)."
+            // Without a rebuild, the side effects say that already.
+            let consequence = needsRebuild ? ", and no longer follows \(detachedFrom)" : ""
+            return "\(id.name) gets the policy \(name), a copy of \(detachedFrom)\(consequence)."
         }
         if changesSharedPolicy {
             let queues = queueCount?.counting("queue") ?? "an unknown number of queues"

@@ -84,7 +84,7 @@ package struct EditableQueue: Sendable {
     package func origin(of setting: QueueSetting) -> String? {
         let key = setting.rawValue
         switch rules.source(of: key) {
-        case nil: return nil
+        case nil: return setting == .deliveryLimit && rules.deliveryLimit != nil ? "the broker's default" : nil
         case .argument: return "an argument"
         case .policy:
             if let policy, policy.definition[key] == rules[key] { return "policy \(policy.name)" }

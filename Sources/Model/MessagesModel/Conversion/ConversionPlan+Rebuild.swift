@@ -36,9 +36,9 @@ extension ConversionPlan {
         harms.append(
             Harm(.refusedDeclarations, to: [queue.name], "\(headline) \(declarationAdvice)", headline: headline))
         warnOfMomentWithoutQueue(queue, in: topology)
-        details = [summary(of: queue), declarationAdvice] + sentencesAboutMessages
+        details = [summary(of: queue)] + sentencesAboutMessages
         if rebuild.type == .quorum {
-            details.append("The broker chooses its members and its leader again, and counts failed deliveries from 0.")
+            details.append("The broker chooses its members and its leader again.")
         }
     }
 
