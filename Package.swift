@@ -252,7 +252,7 @@ let tests: [Target] = [
         "Insight/ChangesTests",
         [
             "AMQP", "AMQPClient", "AMQPServer", "Changes", "Engine", "ManagementModel", "MessagesModel", "Monitor",
-            "TestSupport",
+            "TestSupport", "Topology",
         ]),
     test("Insight/DiagnosisTests", ["Basics", "Diagnosis", "ManagementModel", "Recording"], exclude: ["Recordings"]),
     test(
