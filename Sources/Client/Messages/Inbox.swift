@@ -1,3 +1,4 @@
+internal import DequeModule
 internal import Synchronization
 internal import WarrenAMQP
 internal import WarrenAMQPClient
@@ -13,7 +14,7 @@ final class Inbox: Sendable {
     typealias CleanUp = @Sendable (ClientChannel) async throws -> Void
 
     private struct Contents {
-        var waiting: [(tag: UInt64, message: ReadMessage)] = []
+        var waiting = Deque<(tag: UInt64, message: ReadMessage)>()
         /// The approximate memory that the `waiting` messages take, in bytes.
         var weight = 0
         var received = 0
@@ -109,7 +110,8 @@ final class Inbox: Sendable {
         try contents.withLock { contents throws(EndpointError) in
             // A caller that asks for no messages must also learn that the reading has ended.
             if contents.waiting.isEmpty || count == 0, let failure = contents.failure { throw failure }
-            let batch = contents.waiting.prefix(max(0, count))
+            // A slice would share the storage, which `removeFirst` would then copy whole.
+            let batch = Array(contents.waiting.prefix(max(0, count)))
             guard let lastTag = batch.last?.tag else { return [] }
             contents.waiting.removeFirst(batch.count)
             contents.weight -= batch.reduce(0) { $0 + $1.message.weight }
