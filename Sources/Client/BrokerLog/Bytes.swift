@@ -11,18 +11,23 @@ extension Bytes {
 
     /// What follows `prefix`; nil if these bytes begin otherwise.
     func after(_ prefix: String) -> Bytes? {
-        self.prefix(prefix.utf8.count).range(of: prefix).map { self[$0.upperBound...] }
+        var prefix = prefix
+        let isMatch = prefix.withUTF8 { starts(with: $0) }
+        return isMatch ? self[(startIndex + prefix.utf8.count)...] : nil
     }
 
     /// The bytes on both sides of the first occurrence of `separator`, or of the last.
     func cut(at separator: String, isLast: Bool = false) -> (before: Bytes, after: Bytes)? {
-        range(of: separator, isLast: isLast).map { (self[..<$0.lowerBound], self[$0.upperBound...]) }
+        index(of: separator, isLast: isLast).map { (self[..<$0], self[($0 + separator.utf8.count)...]) }
     }
 
     /// All bytes if `separator` does not occur.
-    func before(_ separator: String) -> Bytes { cut(at: separator)?.before ?? self }
+    func before(_ separator: String) -> Bytes { self[..<(index(of: separator) ?? endIndex)] }
 
-    func between(_ opening: String, and closing: String) -> Bytes? { cut(at: opening)?.after.before(closing) }
+    func between(_ opening: String, and closing: String) -> Bytes? {
+        guard let start = index(of: opening).map({ $0 + opening.utf8.count }) else { return nil }
+        return self[start..<(index(of: closing, from: start) ?? endIndex)]
+    }
 
     /// The texts that the asterisks in `template` stand for, each as short as possible; nil if it does not match.
     func captures(_ template: String) -> [String]? {
@@ -37,22 +42,30 @@ extension Bytes {
         return captures
     }
 
-    private func range(of text: String, isLast: Bool = false) -> Range<Int>? {
+    /// Where `text` occurs first or last, from the index `start` on.
+    func index(of text: String, from start: Int = 0, isLast: Bool = false) -> Int? {
         var text = text
-        return text.withUTF8 { needle in
-            withUnsafeBufferPointer { bytes in
-                guard let wanted = needle.baseAddress, let base = bytes.baseAddress, needle.count <= bytes.count else {
-                    return nil
-                }
-                let lastOffset = bytes.count - needle.count
-                for step in 0...lastOffset {
-                    let offset = isLast ? lastOffset - step : step
-                    guard base[offset] == wanted[0], memcmp(base + offset, wanted, needle.count) == 0 else { continue }
-                    return (startIndex + offset)..<(startIndex + offset + needle.count)
-                }
-                return nil
-            }
+        return text.withUTF8 { wanted in
+            withUnsafeBytes { $0.offset(of: wanted, from: Swift.max(0, start - startIndex), isLast: isLast) }
+        }.map { startIndex + $0 }
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    fileprivate func offset(of wanted: UnsafeBufferPointer<UInt8>, from start: Int, isLast: Bool) -> Int? {
+        guard let base = baseAddress, let text = wanted.baseAddress else { return nil }
+        // Spaces are too frequent to search for.
+        let anchor = wanted.count > 1 && text[0] == UInt8(ascii: " ") ? 1 : 0
+        let end = count - wanted.count + 1
+        var found: Int?
+        var offset = start
+        while offset < end, let match = memchr(base + offset + anchor, Int32(text[anchor]), end - offset) {
+            offset = base.distance(to: match) - anchor
+            if memcmp(base + offset, text, wanted.count) == 0 { found = offset }
+            if found != nil, !isLast { break }
+            offset += 1
         }
+        return found
     }
 }
 

@@ -26,15 +26,17 @@ struct LogLine {
         var line = line
         if line.last == UInt8(ascii: "\r") { line.removeLast() }
         // Whichever format begins first counts, because the message may imitate the other.
-        for index in line.indices {
-            var parsed: LogLine?
-            if line[index] == UInt8(ascii: "[") { parsed = LogLine(text: line, bracket: index) }
-            if line[index] == UInt8(ascii: "{") { parsed = line[index...].after("{\"").flatMap { LogLine(json: $0) } }
-            guard let parsed else { continue }
-            self = parsed
-            return
+        let object = line.index(of: "{\"")
+        var start = line.startIndex
+        while let bracket = line.index(of: "[", from: start), bracket < object ?? .max {
+            if let parsed = LogLine(text: line, bracket: bracket) {
+                self = parsed
+                return
+            }
+            start = bracket + 1
         }
-        return nil
+        guard let object else { return nil }
+        self.init(json: line[object...])
     }
 
     /// RabbitMQ repeats the time and the process on each line of an entry.
@@ -63,9 +65,9 @@ struct LogLine {
             let string = object.cut(at: "msg\":")?.after.leadingJSONString
         else { return nil }
         self.init(stamp: stamp, level: level)
-        pid = object.between("\"pid\":\"", and: "\"") ?? []
+        pid = object.between("pid\":\"", and: "\"") ?? []
         message = string.dropFirst().dropLast()
-        if message.contains(UInt8(ascii: "\\")) {
+        if message.index(of: "\\") != nil {
             message = Bytes(((try? JSONDecoder().decode(String.self, from: Data(string))) ?? "").utf8)
         }
     }
@@ -74,7 +76,10 @@ struct LogLine {
 extension LogLine.Level {
     /// Reads four letters in either case, as RabbitMQ can be set to abbreviate a level.
     fileprivate init?(_ word: Bytes) {
-        switch String(decoding: word.prefix(4).map(\.lowercased), as: UTF8.self) {
+        let letters = String(unsafeUninitializedCapacity: 4) { buffer in
+            buffer.initialize(from: word.prefix(4).lazy.map(\.lowercased)).1
+        }
+        switch letters {
         case "info", "debu": self = .routine
         case "noti": self = .notice
         case "warn": self = .warning
@@ -94,9 +99,12 @@ extension Bytes {
     /// With its quotes.
     fileprivate var leadingJSONString: Bytes? {
         guard first == UInt8(ascii: "\"") else { return nil }
-        var index = startIndex + 1
-        while index < endIndex, self[index] != UInt8(ascii: "\"") { index += self[index] == UInt8(ascii: "\\") ? 2 : 1 }
-        return index < endIndex ? self[...index] : nil
+        var start = startIndex + 1
+        while let quote = index(of: "\"", from: start) {
+            guard let escape = index(of: "\\", from: start), escape < quote else { return self[...quote] }
+            start = escape + 2
+        }
+        return nil
     }
 
     fileprivate func number(at offset: Int, digits count: Int = 2) -> Int32? {

@@ -19,14 +19,17 @@ struct LogParser {
 
     mutating func read(_ piece: Bytes) -> [LoggedRefusal] {
         var refusals: [LoggedRefusal] = []
-        var rest = piece
-        while let (line, next) = rest.cut(at: "\n") {
-            let whole = partialLine.isEmpty ? line : Bytes(partialLine + line)
-            partialLine.removeAll()
-            if let refusal = read(line: whole.prefix(Self.maxLineCount)) { refusals.append(refusal) }
-            rest = next
+        var start = piece.startIndex
+        while let end = piece.index(of: "\n", from: start) {
+            var line = piece[start..<min(end, start + Self.maxLineCount - partialLine.count)]
+            if !partialLine.isEmpty {
+                line = Bytes(partialLine + line)
+                partialLine = []
+            }
+            if let refusal = read(line: line) { refusals.append(refusal) }
+            start = end + 1
         }
-        partialLine += rest.prefix(Self.maxLineCount - partialLine.count)
+        partialLine += piece[start...].prefix(Self.maxLineCount - partialLine.count)
         // No further line may come for a long time, so only a heading waits for its reason.
         let awaitsReason = message?.last == UInt8(ascii: ":")
         if !awaitsReason, partialLine.isEmpty, let refusal = judgeEntry() { refusals.append(refusal) }

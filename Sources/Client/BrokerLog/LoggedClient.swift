@@ -26,7 +26,7 @@ extension LoggedClient {
             rest = before
             return (isQuoted ? value.dropLast() : value).text
         }
-        _ = takeField(", duration: '")
+        _ = takeField(", duration: '") ?? takeField(" (duration: '")
         _ = takeField(", state: ", isQuoted: false)
         user = takeField(", user: '")
         vhost = takeField(", vhost: '")

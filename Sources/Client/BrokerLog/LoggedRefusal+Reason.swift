@@ -13,6 +13,8 @@ extension LoggedRefusal {
             ?? .unfamiliar(String(reason.text.visible.prefix(Self.maxQuoteCount)))
     }
 
+    var isDetailedLogin: Bool { !reason.isFailedAuthentication && loginReason == .credentials }
+
     private var loginReason: Reason? {
         if match("* via localhost", "*restricted to localhost") != nil { return .onlyFromLocalhost }
         if match("*invalid credentials", "*authentication failed", "Authentication failure") != nil {

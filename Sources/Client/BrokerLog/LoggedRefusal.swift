@@ -101,6 +101,7 @@ struct LoggedRefusal {
 
     private static func reason(inSentence sentence: Bytes, level: LogLine.Level) -> Bytes? {
         if sentences.contains(where: { sentence.after($0) != nil }) { return sentence }
+        if sentence.isFailedAuthentication { return sentence }
         if sentence.after("HTTP access denied") != nil {
             return httpReasons.contains { sentence.cut(at: $0) != nil } ? sentence : nil
         }
@@ -116,6 +117,9 @@ struct LoggedRefusal {
 }
 
 extension Bytes {
+    /// RabbitMQ 4 writes this for every protocol. All but AMQP 1.0 add an entry of their own, which says more.
+    var isFailedAuthentication: Bool { after("User '")?.cut(at: "' failed to authenticate: ") != nil }
+
     /// An Erlang term is cut at its first binary, because a crash in the handshake prints the password as one. The text
     /// of an AMQP 1.0 error and the first bytes of another protocol are kept.
     fileprivate var withoutBinaries: Bytes {

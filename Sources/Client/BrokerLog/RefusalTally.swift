@@ -64,7 +64,12 @@ struct RefusalTally {
     mutating func review(at now: Double) -> Refusals {
         for index in groups.values.indices { groups.values[index].buckets.removeAll { now - $0.second > Self.window } }
         groups = groups.filter { !$0.value.buckets.isEmpty }
-        let ongoing = groups.filter { Self.goesOn($0.value, at: now) }.sorted {
+        let repeated = groups.filter { Self.goesOn($0.value, at: now) }
+        let usersWithDetails = Set(repeated.filter { $0.value.latest.isDetailedLogin }.map(\.key.user))
+        let distinct = repeated.filter {
+            !($0.value.latest.reason.isFailedAuthentication && usersWithDetails.contains($0.key.user))
+        }
+        let ongoing = distinct.sorted {
             ($0.value.count, $1.value.since) > ($1.value.count, $0.value.since)
         }
         var refusals = Refusals()

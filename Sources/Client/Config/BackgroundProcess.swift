@@ -134,7 +134,8 @@ package final class BackgroundProcess: Sendable {
         var buffer = [UInt8](repeating: 0, count: pieceBytes)
         while let count = try? buffer.withUnsafeMutableBytes({ try pipe.read(into: $0) }), count > 0 {
             receive(buffer[..<count])
-            outputTail = (outputTail + buffer[..<count].suffix(maxOutputBytes)).suffix(maxOutputBytes)
+            outputTail += buffer[max(0, count - maxOutputBytes)..<count]
+            outputTail.removeFirst(max(0, outputTail.count - maxOutputBytes))
         }
         let line = String(decoding: outputTail, as: UTF8.self).split(whereSeparator: \.isNewline).last ?? ""
         return String(line.prefix(maxLineCharacters)).withoutControls.trimmingCharacters(in: .whitespaces)

@@ -117,6 +117,19 @@ struct LogParserTests {
         #expect(log.clients().isEmpty)
     }
 
+    @Test("RabbitMQ 4's line for a failed login counts only where no other entry tells of it, as for AMQP 1.0")
+    func failedAuthentication() {
+        var log = WrittenLog()
+        for time in 0..<3 {
+            for user in ["billing", "amqp10"] {
+                let line = "User '\(user)' failed to authenticate: user '\(user)' - invalid credentials"
+                log.write(line, level: "warning", at: time)
+            }
+            log.refuseLogin(at: [time])
+        }
+        #expect(log.clients().map { [$0.user ?? ""] + $0.names } == [["amqp10"], ["billing", "billing-7"]])
+    }
+
     @Test("Warren's own connections are not accused")
     func own() {
         var log = WrittenLog()

@@ -40,7 +40,7 @@ def test_leaving_the_list_starts_nothing(binary, link, tmp_path):
 
 def test_an_option_of_the_own_broker_skips_the_list(binary, link, tmp_path):
     with Console(tmp_path, binary, "--amqp-port", "0") as console:
-        console.expect("embedded", "live")
+        console.expect("Overview", "live")
 
 
 def test_an_amqp_url_opens_the_management_port_with_its_login_and_vhost(binary, new_warren):

@@ -46,7 +46,7 @@ struct ClientRefused: ProblemRule {
     private var subject: BrokerObject {
         let vhost = refused.vhost ?? ""
         if let user = refused.user { return BrokerObject(.user, user, in: vhost) }
-        return BrokerObject(.connection, "a client", in: vhost)
+        return BrokerObject(.connection, "(unknown user)", in: vhost)
     }
 
     private var isLogin: Bool { refused.reason == .credentials || refused.reason == .onlyFromLocalhost }
@@ -68,7 +68,7 @@ struct ClientRefused: ProblemRule {
     var size: Double { refused.perSecond }
 
     var summary: String {
-        let name = refused.names.last.map { ", as \($0)" } ?? ""
+        let name = refused.names.last.map { ", as \($0)" } ?? refused.hosts.last.map { ", from \($0)" } ?? ""
         return "\(refused.words.clause) (\(refused.perSecond.briefRate)\(name))"
     }
 
