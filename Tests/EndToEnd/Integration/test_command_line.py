@@ -85,7 +85,7 @@ def test_every_command_follows_the_same_rules(binary, warren, broker, tmp_path):
         for option in re.findall(r" (--[a-z-]+)", example[1]):
             words = [word for word in shlex.split(example[1])[1:3] if word.isalpha()]
             assert f"  {option}" in warren(*words, "--help").stdout, (name, option)
-        uses_amqp = name.startswith("messages ") or name in ("console", "watch", "queues purge")
+        uses_amqp = name.startswith("messages ") or name in ("console", "watch", "queues edit", "queues purge", "queues delete")
         assert ("  --amqp " in text) == uses_amqp, name
         assert ("  --metrics " in text) == (name in ("console", "watch", "check", "snapshot")), name
         assert everything[name] or ("  --log-file " in text and "  --log-level " in text), name
