@@ -1,7 +1,9 @@
 import ArgumentParser
+import WarrenBasics
 import WarrenChanges
 import WarrenConfig
 import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenRemote
 
 extension QueuesCommand {
@@ -102,15 +104,16 @@ extension QueuesCommand {
                     throw Failure("name one queue; to change several, use --shared-policy", .usage)
                 }
                 let copies = target.context?.allowsCopies == false ? nil : ActionLog.standard.copies(of: target.name)
+                let risks = Acceptance(change.risks.accept).acceptedRisks(for: ids[0].name)
                 let queue: EditableQueue?
                 do throws(EndpointError) { queue = try await EditableQueue.read(ids[0], at: endpoint) } catch {
                     throw Failure("edit \(ids[0].name): \(error.reason)", error.changeStatus)
                 }
                 guard let queue else {
                     wasInterrupted = true
-                    return [.finishRebuild(of: ids[0], safetyCopies: copies)]
+                    return [.finishRebuild(of: ids[0], safetyCopies: copies, accepting: risks)]
                 }
-                return [.editQueue(try edit(of: queue), safetyCopies: copies)]
+                return [.editQueue(try edit(of: queue), safetyCopies: copies, accepting: risks)]
             }
             return wasInterrupted
         }

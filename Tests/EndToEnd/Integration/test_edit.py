@@ -159,6 +159,17 @@ def test_a_rebuild_is_refused_if_the_messages_would_not_fit_or_could_expire(plac
     assert contents(place) == sent
 
 
+@pytest.mark.long
+def test_messages_that_a_requeue_would_drop_are_moved_only_if_that_risk_is_accepted(place):
+    sent = backlog(place, "quorum", delivery_limit=0)
+    change = ["orders", "--delivery-limit", "5", *ACCEPT]
+    careful = edit(place, *change)
+    assert careful.returncode == 1 and "--accept lost-messages=orders" in careful.stdout, careful
+    result = edit(place, *change, "--accept", "lost-messages=orders")
+    assert result.returncode == 0 and queues(place)["orders"]["x-delivery-limit"] == 5, result
+    assert sorted(contents(place)) == sent
+
+
 @pytest.mark.parametrize(
     "request_before_kill",
     [

@@ -281,7 +281,7 @@ class EditRun(Run):
         outcomes = {"rolled back": "rolled back", "rebuilt with": "rebuilt", "already has": "unchanged", ": accepted": "by policy"}
         outcome = next((name for text, name in outcomes.items() if text in said), "refused")
         if outcome in ("refused", "rolled back"):
-            print(f"{self.case.number} {outcome}: {said.strip().splitlines()[-2:]}")
+            print(f"{self.case.number} {outcome}: {self.result.stdout.strip() or self.result.stderr.strip().splitlines()[-2:]}")
         return super().judge() | {f"edit: {outcome}"}
 
 

@@ -1,14 +1,19 @@
-import WarrenBasics
+package import WarrenBasics
 package import WarrenManagementModel
 import WarrenMessagesModel
 
 extension ChangeOrder {
     /// Gives a queue other settings. `safetyCopies` is the directory for the copies that a rebuild may need.
-    package static func editQueue(_ edit: QueueEdit, safetyCopies: String?) -> ChangeOrder {
+    /// `risks` are accepted for its messages, whose harms may show only once they are read.
+    package static func editQueue(
+        _ edit: QueueEdit, safetyCopies: String?, accepting risks: Set<AcceptedRisk.Kind> = []
+    ) -> ChangeOrder {
         let words = Words(verb: "edit", inProgress: "Editing", queue: edit.id.name, button: "Apply")
         var order: ChangeOrder
         if let rebuild = edit.rebuild {
-            order = .convert(Conversion.order(for: edit.id, safetyCopies: safetyCopies), aim: .rebuild(rebuild))
+            var move = Conversion.order(for: edit.id, safetyCopies: safetyCopies)
+            move.accepted = risks
+            order = .convert(move, aim: .rebuild(rebuild))
             order.words = words
         } else {
             let doNothing: Work = { _ in .unchanged }
@@ -24,8 +29,12 @@ extension ChangeOrder {
     }
 
     /// Finishes the interrupted rebuild or conversion that keeps a queue from being edited.
-    package static func finishRebuild(of id: QueueID, safetyCopies: String?) -> ChangeOrder {
-        var order = ChangeOrder.convert(Conversion.order(for: id, safetyCopies: safetyCopies), aim: .finish)
+    package static func finishRebuild(
+        of id: QueueID, safetyCopies: String?, accepting risks: Set<AcceptedRisk.Kind> = []
+    ) -> ChangeOrder {
+        var move = Conversion.order(for: id, safetyCopies: safetyCopies)
+        move.accepted = risks
+        var order = ChangeOrder.convert(move, aim: .finish)
         order.words = Words(verb: "rebuild", inProgress: "Rebuilding", queue: order.target.name, button: "Finish")
         order.words.question = "Finish the interrupted change?"
         return order
