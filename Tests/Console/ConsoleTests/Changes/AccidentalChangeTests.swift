@@ -341,9 +341,10 @@ func actionMenu() throws {
     #expect(text.contains("Actions on queue invoices") && text.contains("purge the queue's ready messages"))
     let actions = (state.dialog as? ActionMenu)?.actions ?? []
     #expect(Set(actions).isDisjoint(with: [.declareQueue, .filter, .nextTheme, .quit]) && actions.contains(.copy))
-    _ = state.press([.enter])
+    #expect(actions.starts(with: [.editQueue, .purgeQueue]))
+    _ = state.press([.down, .enter])
     guard state.dialog is ConfirmDialog else {
-        Issue.record("the first action was not done")
+        Issue.record("the second action was not done")
         return
     }
     _ = state.press([.escape, "3", "-"])

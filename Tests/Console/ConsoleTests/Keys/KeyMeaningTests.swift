@@ -17,7 +17,13 @@ enum KeyMeanings {
                 "add-context",
             ]
         ),
-        ("e", "edit", ["edit-policy", "edit-user", "set-permission", "edit-vhost", "edit-parameter", "edit-message"]),
+        (
+            "e", "edit",
+            [
+                "edit-queue", "edit-policy", "edit-user", "set-permission", "edit-vhost", "edit-parameter",
+                "edit-message",
+            ]
+        ),
         (
             .control("d"), "delete the selection",
             [

@@ -37,7 +37,7 @@ func listAt80() throws {
             │ ready; the oldest has waited at least 4m.                                    │
             """)
     #expect(state.texts[19] == "ready 211" && state.lines[22].isEmpty)
-    #expect(state.lines[23] == " enter open  c declare  p purge  ^d delete  / filter  s sort     ? help  q quit")
+    #expect(state.lines[23] == " enter open  c declare  e edit  p purge  ^d delete  / filter     ? help  q quit")
 }
 
 @Test("the queue list at 40×10 keeps the state and the problems")
