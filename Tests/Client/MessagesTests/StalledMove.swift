@@ -59,10 +59,10 @@ extension ConnectedBroker {
         }
     }
 
-    /// Only the mover gives its connections a name.
+    /// Only the mover gives its connections a name of their own.
     private func moverConnections() async throws -> [String] {
         let all = try await endpoint.reader.connections(in: nil)
-        return all.filter { $0.clientProperties["connection_name"] != nil }.map(\.name)
+        return all.filter { $0.clientProperties["connection_name"] != "warren" }.map(\.name)
     }
 }
 

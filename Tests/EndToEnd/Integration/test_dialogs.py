@@ -21,6 +21,7 @@ SUBMIT = ["", "\r"]
 LOSS = re.compile(r"will be deleted|Deletes the queue with|are deleted permanently|drops (about )?\d+ message|drop every message|are lost, not|will drop")
 NOT_ON_RABBITMQ_4_3 = {
     "transfer-leader": "RabbitMQ has no such request", "fault": "only for Warren", "restart": "only for Warren",
+    "admit": "it needs a log, and opens the forms of other cases; test_refusals.py covers it",
     "upgrade-fix": "4.3 has nothing to fix; test_upgrade.py covers the earlier releases"}
 
 
@@ -199,6 +200,7 @@ CASES = {
     "take all messages": Case("take-all", TAKE_ALL),
     "restore them": Case("restore-all", [*TAKE_ALL, "A", Says("are published"), "y", lambda shop: shop.place.wait("dead", DEAD_LETTERS)]),
     "tail": Case("tail", [*select("exchanges", "shop"), "m", Says("unroutable"), *SUBMIT, Shows("order.live"), ESC]),
+    "tail a queue": Case("tail-queue", [*select("queues", "work"), "\x14", Says("work"), *SUBMIT, Shows("order.live"), ESC]),
     "publish to a full queue": Case("publish", [*select("queues", "dead"), "P", *SUBMIT, Says("drops 1 message"), *TICK, "y"], limit, loses=1),
     "bind": Case("bind", [*select("queues", "spare"), "b", "shop\trefund.*", Says("Bind spare"), *SUBMIT]),
     "unbind": Case("unbind", [*select("exchanges", "shop"), "\r", Shows(r"order\.\*"), DOWN, "x", Says("no longer go from shop to work"), "y"], cuts_off=True),

@@ -3,7 +3,6 @@ import WarrenAdminPanels
 import WarrenChanges
 import WarrenClientPanels
 import WarrenConsoleKit
-import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenPanelKit
@@ -11,6 +10,7 @@ import WarrenTerminal
 
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
+@testable import WarrenDiagnosis
 @testable import WarrenMonitor
 @testable import WarrenOverviewPanels
 @testable import WarrenQueuePanels
@@ -110,6 +110,7 @@ struct ActionCheck {
         case .chartSpan:
             _ = press()
             #expect(state.chartSpan == .tenMinutes)
+        case .admit: checkAdmission()
         case .mute:
             _ = state.press(["1", "j", "i", .enter])
             #expect(state.verdict.muted.map(\.problem.subject.name) == ["payments"])
@@ -159,6 +160,19 @@ struct ActionCheck {
         case .quit: #expect(press() == [.quit])
         default: Issue.record("no check for \(action.name)")
         }
+    }
+
+    private mutating func checkAdmission() {
+        var refusals = Refusals()
+        refusals.clients = [RefusedClient(.unknownVhost, signature: "vhost")]
+        var diagnosis = Diagnosis()
+        diagnosis.record(.refusals(refusals), at: 0)
+        diagnosis.evaluate(at: 0)
+        var monitor = state.monitor
+        monitor.problems = diagnosis.log
+        _ = state.update(.monitor(monitor), at: state.now)
+        let expected = AnyRequest(base: AdmissionRequest(refusals.clients[0], from: .diagnosis))
+        #expect(press(after: ["g"]) == [.request(expected)])
     }
 
     private mutating func checkRow(after keys: [Key], is row: Int) {

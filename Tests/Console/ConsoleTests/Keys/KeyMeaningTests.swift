@@ -33,6 +33,7 @@ enum KeyMeanings {
         ),
         ("x", "remove something that is attached to it", ["close-connection", "unbind", "clear-topic-permission"]),
         ("r", "repair or restart", ["restart", "restart-shovel", "restart-link", "read-again", "fix", "upgrade-fix"]),
+        ("@", "change what a user may do", ["user-permissions", "admit"]),
         ("m", "browse messages", ["browse", "tail", "read"]),
         ("M", "move messages", ["move", "move-messages"]),
         ("P", "publish: one message, or those of a probe", ["publish", "probe"]),
