@@ -7,8 +7,6 @@ struct LogParser {
 
     /// The time of the last line that had one, in seconds since 1970.
     private(set) var lastTime: Double?
-    /// How many lines had no time stamp and level.
-    private(set) var unknownLines = 0
     private(set) var connections = ConnectionTable()
     private var partialLine: [UInt8] = []
     /// The first line of the last entry, and the entry's message so far unless it has been judged.
@@ -38,10 +36,7 @@ struct LogParser {
 
     /// Returns the refusal of the entry before, if this line begins another.
     private mutating func read(line bytes: Bytes) -> LoggedRefusal? {
-        guard let line = LogLine(bytes) else {
-            unknownLines += 1
-            return nil
-        }
+        guard let line = LogLine(bytes) else { return nil }
         lastTime = line.time
         // A client's name may contain lines that look like entries. They stay within the entry that quotes the name.
         if let entry, line.continues(entry) {

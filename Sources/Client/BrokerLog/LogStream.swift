@@ -6,8 +6,6 @@ struct LogStream {
     private static let startTime = 3.0
     /// New lines that seem older than this would seem to have stopped as soon as they come.
     private static let maxDelay = RefusalTally.minQuietTime * 2 / 3
-    /// A few lines in another format may be a banner, or come from `tail` or `ssh`.
-    private static let toleratedLines = 40
 
     private(set) var run: RefusalTally.Run
     /// Whether the first run is still printing its old lines.
@@ -30,8 +28,8 @@ struct LogStream {
     /// Why refusals would go unnoticed; nil if they would not.
     var failure: String? {
         if let endReason { return endReason }
-        if parser.lastTime == nil, parser.unknownLines > Self.toleratedLines {
-            return "the log is not in RabbitMQ's text or JSON format"
+        if readAt != nil, parser.lastTime == nil, !isStarting {
+            return "no line of the log is in RabbitMQ's text or JSON format"
         }
         return abs(delay) > Self.maxDelay ? "the log's new lines arrive late, or the broker's clock differs" : nil
     }
@@ -52,6 +50,7 @@ struct LogStream {
     }
 
     mutating func read(_ piece: Bytes, at now: Double) -> [LoggedRefusal] {
+        guard !piece.isEmpty else { return [] }
         let previousTime = parser.lastTime
         let refusals = parser.read(piece)
         readAt = now

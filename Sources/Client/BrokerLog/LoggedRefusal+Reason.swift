@@ -49,7 +49,16 @@ extension LoggedRefusal {
             "User*not allowed to publish to * '*'")
         guard let parts, let object = object(parts[1], parts[2]) else { return nil }
         let right = ["configure", "write", "read"].first { parts[0].hasSuffix($0 + " ") }
-        return .permission(right: right, object)
+        return .permission(right: right ?? rightOfOperation, object)
+    }
+
+    /// RabbitMQ 3.10 does not name the permission. Binding and declaring can each need several.
+    private var rightOfOperation: String? {
+        switch operation {
+        case "basic.publish": "write"
+        case "basic.consume", "basic.get", "queue.purge": "read"
+        default: nil
+        }
     }
 
     private var objectReason: Reason? {

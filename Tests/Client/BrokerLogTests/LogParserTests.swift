@@ -10,7 +10,7 @@ private let refused = "in vhost 'shop' refused for user 'billing'"
 
 private let channelErrors: [(String, String, RefusedClient.Reason)] = [
     ("basic.consume", "access_refused: read access to queue 'orders' \(refused)", .permission(right: "read", orders)),
-    ("basic.publish", "access_refused: access to exchange 'events' \(refused)", .permission(right: nil, events)),
+    ("basic.publish", "access_refused: access to exchange 'events' \(refused)", .permission(right: "write", events)),
     (
         "basic.publish", "access_refused: write access to topic 'us.new' in exchange 'events' \(refused)",
         .topicPermission(key: "us.new", exchange: events)

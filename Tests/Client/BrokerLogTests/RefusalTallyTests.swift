@@ -77,7 +77,7 @@ struct RefusalTallyTests {
         #expect(stream.failure == "it ended")
         stream.settle(at: WrittenLog.start + 5)
         #expect(stream.failure == nil)
-        _ = stream.read(Bytes(String(repeating: "GET / 200\n", count: 50).utf8), at: WrittenLog.start + 5)
+        _ = stream.read([0x1F, 0x8B, 8], at: WrittenLog.start + 5)
         #expect(stream.failure?.contains("format") == true)
         for (time, arrival, isLate) in [(5, 6.0, false), (7, 8, false), (9, 100, true)] {
             var log = WrittenLog()
