@@ -76,6 +76,7 @@ extension BrokerAddress {
             self.init(
                 login: authority.dropLast(Self.withoutLogin(authority).count), host: host,
                 port: try Self.managementPort(for: port, at: host), allowsInsecure: allowsInsecure)
+            if scheme == "amqps", !allowsInsecure { self = withoutPlainHTTP }
             vhost = try Self.vhost(in: afterScheme.dropFirst(authority.count))
             return
         }
@@ -95,6 +96,10 @@ extension BrokerAddress {
             urls: isLoopback ? loopbackURLs : remoteURLs,
             name: host + (port.map { ":\($0)" } ?? ""), hasScheme: false, lacksPlainHTTP: !isLoopback && !allowsInsecure
         )
+    }
+
+    private var withoutPlainHTTP: BrokerAddress {
+        BrokerAddress(urls: urls.filter { $0.hasPrefix("https:") }, name: name, hasScheme: false, lacksPlainHTTP: true)
     }
 
     /// Nil for the usual ports. Beside an unusual one they are not tried, because another broker may listen there.

@@ -67,6 +67,7 @@ func tunnelPorts() throws {
             "amqp://a:b%40@mq:5672/shop%2Feu?heartbeat=5", ["https://a:b%40@mq:15671", "https://a:b%40@mq:443"],
             "shop/eu"
         ),
+        ("amqps://localhost", ["https://localhost:15671"], nil),
         ("amqps://mq/", ["https://mq:15671", "https://mq:443"], nil),
         ("amqp://[::1]:5673/%2F", ["http://[::1]:15673", "https://[::1]:15673"], "/"),
     ] as [(String, [String], String?)])
