@@ -161,6 +161,18 @@ def test_a_log_that_cannot_be_read_is_a_usage_error(binary, tmp_path, name, word
     assert done.returncode == 2 and words in done.stderr, done
 
 
+def test_the_form_proposes_the_missing_permission_and_no_more(binary, new_warren, other_clients, tmp_path):
+    broker = new_warren("--ephemeral").start()
+    add_users(broker, ["no-read"])
+    with repeating(lambda: attempt(broker, "no-read", REFUSED["no-read"][0])), Console(tmp_path, binary, broker.url()) as console:
+        console.expect("A client is refused", "no permission")
+        console.press("@")
+        Screen(console).says("orders")
+        console.press("\r")
+        eventually(lambda: console.press("") is not None and attempt(broker, "no-read", REFUSED["no-read"][0]), "the permission")
+    assert broker.api("GET", "permissions/%2F/no-read")[1]["read"] == "^orders$"
+
+
 def test_one_key_opens_the_permission_that_lets_a_client_in(binary, new_warren, other_clients, tmp_path):
     broker = new_warren("--ephemeral").start()
     add_users(broker, ["no-vhost"])

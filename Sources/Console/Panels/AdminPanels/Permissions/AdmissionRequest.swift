@@ -49,6 +49,13 @@ package struct AdmissionRequest: PanelRequest {
         case .topicPermission(_, let exchange):
             let cell = PermissionCell(user: try await ListedUser.read(endpoint, user: userName), vhost: vhost)
             return { cell.editTopic(cell.topics.first { $0.exchange.exact == exchange.name.exact }, at: $0.now) }
+        case .permission(let right?, let object):
+            let cell = PermissionCell(user: try await ListedUser.read(endpoint, user: userName), vhost: vhost)
+            return { state in
+                let effect = cell.edit(at: state.now)
+                guard case .form(let form) = effect else { return effect }
+                return .form(form.extending(FieldKey(right), to: object.name))
+            }
         default:
             let cell = PermissionCell(user: try await ListedUser.read(endpoint, user: userName), vhost: vhost)
             return { cell.edit(at: $0.now) }
@@ -71,6 +78,17 @@ package struct AdmissionRequest: PanelRequest {
 }
 
 extension Form {
+    /// Proposes a permission's expression that also matches this one name.
+    fileprivate func extending(_ key: FieldKey, to name: String) -> Form {
+        var form = self
+        form.fields = fields.map { field in
+            guard field.key == key else { return field }
+            let alternatives = [field.text, PolicyInfo.pattern(only: name)].filter { !["", "^$"].contains($0) }
+            return Field.text(key, alternatives.joined(separator: "|")).hint("now also matches \(name)")
+        }
+        return form
+    }
+
     fileprivate func named(_ name: String) -> Form {
         var form = self
         form.fields = fields.map { $0.key == .name ? .text(.name, name) : $0 }
