@@ -52,7 +52,9 @@ struct BodyInput: Sendable {
             LineReader(maxLineBytes: Self.maxBodyBytes) { [descriptor] in read(descriptor, $0.baseAddress, $0.count) })
         return {
             try reader.withLock { reader in
-                do throws(LineReader.Failure) { return try reader.next()?.text } catch .tooLong {
+                do throws(LineReader.Failure) {
+                    return try reader.next()?.text.withoutWindowsMarks(isFirstLine: reader.line == 1)
+                } catch .tooLong {
                     let limit = Figures.bytes(Self.maxBodyBytes)
                     throw Failure("line \(reader.line + 1) of \(name) is longer than \(limit)", .usage)
                 } catch {
@@ -71,5 +73,14 @@ struct BodyInput: Sendable {
         var count = 0
         while try nextLine() != nil { count += 1 }
         return count
+    }
+}
+
+extension Data {
+    /// A line without the carriage return and the byte order mark that an editor on Windows adds.
+    fileprivate func withoutWindowsMarks(isFirstLine: Bool) -> Data {
+        let byteOrderMark = "\u{FEFF}".utf8
+        let line = isFirstLine && starts(with: byteOrderMark) ? dropFirst(byteOrderMark.count) : self
+        return line.last == UInt8(ascii: "\r") ? line.dropLast() : line
     }
 }

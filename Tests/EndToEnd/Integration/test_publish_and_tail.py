@@ -86,9 +86,9 @@ def test_bodies_come_from_a_file_or_standard_input_byte_for_byte(shop):
     (shop.folder / "body").write_bytes(binary)
     assert publish(shop, "q", "--file", shop.folder / "body", "--count=2")[0] == publish(shop, "q", given=binary)[0] == 0
     assert bodies(shop) == [binary] * 3
-    assert publish(shop, "q", "--lines", given=b"a\n\n\xff\r\nlast")[0] == 0
+    assert publish(shop, "q", "--lines", given=b"\xef\xbb\xbfa\n\n\xff\r\nlast")[0] == 0
     assert publish(shop, "q", "--lines", "--count=2", "--rate=100", given=b"1\n2\n3\n")[0] == 0
-    assert bodies(shop) == [b"a", b"", b"\xff\r", b"last", b"1", b"2"]
+    assert bodies(shop) == [b"a", b"", b"\xff", b"last", b"1", b"2"]
     log = (shop.folder / "warren/actions.jsonl").read_text()
     assert [record.get("count") for record in map(json.loads, log.splitlines())] == [None, 2, None, 1, None, 4, None, 2]
 
