@@ -67,9 +67,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     private func pickBroker(unlessNamedBy remote: EndpointOptions) async throws -> BrokerPicker.Choice? {
         let hasOwnOptions = try broker.firstGivenOption != nil || remote.login.isGiven
         guard Screen.isAvailable, !remote.namesBroker, !hasOwnOptions else { return nil }
-        let contexts = KnownContexts(display)
-        guard !contexts.isEmpty else { return nil }
-        let picker = BrokerPicker(try contexts.boardSettings())
+        guard let picker = try KnownContexts(display).picker() else { return nil }
         return try await ConsoleSession.onItsOwnThread(isLastScreen: false) {
             var picker = picker
             return try picker.run()

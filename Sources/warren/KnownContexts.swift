@@ -23,7 +23,13 @@ struct KnownContexts {
         labels = contexts.map(ContextLabel.init)
     }
 
-    var isEmpty: Bool { labels.isEmpty }
+    /// The list for a plain `warren`; nil if there is nothing to choose. A file with an error may have contexts.
+    func picker() throws -> BrokerPicker? {
+        var settings = try display.settings()
+        settings.contexts = labels
+        if case .failure(let error) = file { return BrokerPicker(settings, error: "\(error)") }
+        return labels.isEmpty ? nil : BrokerPicker(settings)
+    }
 
     /// Adds the broker that the console starts on to the list of contexts. Returns a copy of that broker whose settings
     /// include the whole list.

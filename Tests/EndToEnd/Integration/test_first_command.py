@@ -38,6 +38,15 @@ def test_leaving_the_list_starts_nothing(binary, link, tmp_path):
     assert link.requests == [] and not (tmp_path / "warren/console-data").exists()
 
 
+def test_a_mistake_in_the_configuration_is_shown_before_any_broker_starts(binary, link, tmp_path):
+    (tmp_path / "warren/config.yaml").write_text("contexts:\n  shop: {address: mq}\n")
+    with Console(tmp_path, binary) as console:
+        console.read_until("contexts.shop.address")
+        console.press("q")
+        assert console.status() == 0
+    assert not (tmp_path / "warren/console-data").exists()
+
+
 def test_an_option_of_the_own_broker_skips_the_list(binary, link, tmp_path):
     with Console(tmp_path, binary, "--amqp-port", "0") as console:
         console.expect("Overview", "live")

@@ -19,9 +19,12 @@ package struct BrokerPicker: Sendable {
 
     private let contexts: [ContextLabel]
     private let theme: Theme
+    private let error: String?
     private var cursor = 0
 
-    package init(_ settings: ConsoleSettings) {
+    /// - Parameter error: Why the contexts cannot be read.
+    package init(_ settings: ConsoleSettings, error: String? = nil) {
+        self.error = error
         contexts = settings.contexts
         theme = settings.themes.themes[0]
     }
@@ -64,6 +67,12 @@ package struct BrokerPicker: Sendable {
                 body.put((index == cursor ? "> " : "  ") + lines[index], role ?? .text, column: 0, row: row)
             }
             body.restyle(Rect(column: 0, row: cursor - first, columns: body.size.columns, rows: 1), .selection)
+        }
+        let errorLines = error.map {
+            TextWidth.wrap("The contexts cannot be read: \($0.visible)", max(1, size.columns - 2), limit: size.rows)
+        }
+        for (offset, line) in (errorLines ?? []).enumerated() {
+            canvas.put(line, .warning, column: 1, row: height + Self.chromeRows + offset)
         }
         Footer(left: Self.hints, width: size.columns).draw(row: size.rows - 1, &canvas)
         return canvas.frame
