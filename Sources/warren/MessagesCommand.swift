@@ -13,7 +13,7 @@ import WarrenRemote
 /// `warren messages`: saves, restores and moves the messages of a queue, for scripts.
 struct MessagesCommand: Subcommand {
     static let configuration = CommandConfiguration(
-        commandName: "messages", abstract: "Publish, tail, save, restore or move messages; convert queues.",
+        commandName: "messages", abstract: "Publish, tail, save, restore, move, or convert.",
         discussion:
             """
             A message leaves its queue only once it is safe at its target. Exits with 1 if any selected message was not \

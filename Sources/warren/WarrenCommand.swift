@@ -8,7 +8,7 @@ struct WarrenCommand: AsyncParsableCommand {
         commandName: "warren",
         usage: """
             warren demo                         a cluster with traffic, and a tour
-            warren localhost                    the RabbitMQ on this machine
+            warren localhost [--broker-log F]   the RabbitMQ on this machine
             warren mq.example:15671 --user ops  another machine, over HTTPS
             warren --context production         a broker that you have saved
             warren [--data DIR]                 a broker of its own, kept in DIR

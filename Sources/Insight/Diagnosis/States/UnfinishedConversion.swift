@@ -25,7 +25,7 @@ struct UnfinishedConversion: ProblemRule {
         }
     }
 
-    var summary: String { "the conversion of \(names.queue.name) to a quorum queue is not finished" }
+    var summary: String { "the conversion or rebuild of \(names.queue.name) is not finished" }
 
     var figure: String { messages.map { "holds \($0.brief("message"))" } ?? "may hold messages" }
     var evidence: [String] {
