@@ -14,6 +14,7 @@ import WarrenTestSupport
 
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
+@testable import WarrenOverviewPanels
 @testable import WarrenQueuePanels
 @testable import WarrenRecording
 
@@ -54,13 +55,16 @@ struct OfferedKeysTests {
 
 /// Goes from place to place and presses the keys there.
 private struct Walk {
-    /// Changes that every broker must offer, unless the test excludes them. Three are left out: the probe needs AMQP (a
-    /// terminal test presses its key), a restart needs a node that is down, and a stop needs a running move.
+    /// Changes that every broker must offer, unless the test excludes them. Four are left out: the probe needs AMQP (a
+    /// terminal test presses its key), a restart needs a node that is down, a stop needs a running move, and admitting
+    /// needs a refused client (`test_refusals.py` has one).
     /// The changes of panels without a key have tests of their own.
-    static let changes = Set(
-        PanelID.allCases.filter { $0.key != nil }.flatMap { KeyScope.panel($0).actions + KeyScope.detail($0).actions }
-    ).filter { $0.group == .change }
-        .subtracting([.probe, .restartNode, .stopMove])
+    static let changes: Set<Action> = {
+        let panels = PanelID.allCases.filter { $0.key != nil }
+        let actions: [Action] = panels.flatMap { KeyScope.panel($0).actions + KeyScope.detail($0).actions }
+        let leftOut: [Action] = [.probe, .restartNode, .stopMove, .admit]
+        return Set(actions.filter { $0.group == .change }).subtracting(leftOut)
+    }()
 
     /// Input for the empty fields of forms, by label.
     private static let inputs = [
@@ -217,6 +221,10 @@ private struct Walk {
             try await headless.press("z", until: "the present") { $0.isLive }
             return
         }
+        // An edit would give the queue a policy of its own, which the next keys do not expect. `test_edit.py` sends it.
+        if action == .editQueue {
+            return try await headless.wait(for: "the form") { ($0.dialog as? Form)?.title.contains(name) == true }
+        }
         try await headless.answer { dialog in
             switch dialog {
             case let form as Form: Self.next(in: form)
@@ -273,7 +281,7 @@ private struct Walk {
             try await headless.wait(for: "the classic queue") { state in
                 state.targetRow.map { $0.id.name != name || $0.queue.type == .classic } ?? true
             }
-        case .tail:
+        case .tail, .tailQueue:
             await headless.press([.escape])
             // A RabbitMQ 4.3 that is too busy to delete the queue in time may nack the next publish.
             try await eventually("the end of the tail's queue") { [endpoint = headless.client.endpoint] in

@@ -574,7 +574,7 @@ private let stream: JSONValue = .object(["vhost": "/", "name": "log"])
 private let surroundings: [Situation] = [
     Situation(
         "a conversion was killed", "critical unfinished-conversion warren.convert.jobs",
-        saying: "the conversion of jobs"
+        saying: "the conversion or rebuild of jobs"
     ) { scene, _ in
         scene.queue("jobs")
         scene.queue("warren.convert.jobs", ready: 500)
