@@ -25,7 +25,7 @@ struct LogLine {
     init?(_ line: Bytes) {
         var line = line
         if line.last == UInt8(ascii: "\r") { line.removeLast() }
-        // Whichever format begins first counts, because the message may imitate the other.
+        // A message may contain text in the other format, so only the format that begins first is tried.
         let object = line.index(of: "{\"")
         var start = line.startIndex
         while let bracket = line.index(of: "[", from: start), bracket < object ?? .max {

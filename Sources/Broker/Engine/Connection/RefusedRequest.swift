@@ -21,9 +21,11 @@ extension Connection {
     /// See ``reportClose(_:)`` for what is left out.
     func reportRefusal(_ reason: String) {
         guard !isRelay, !node.isShuttingDown, phase != .closing, phase != .closed else { return }
+        let loggedInUser = user.isEmpty ? nil : user
+        let openVhost = phase == .open ? virtualHost.name : nil
         node.configuration.refused(
             RefusedRequest(
                 connection: name, clientName: clientProperties["connection_name"]?.text,
-                user: user.isEmpty ? nil : user, vhost: phase == .open ? virtualHost.name : nil, reason: reason))
+                user: loggedInUser, vhost: openVhost, reason: reason))
     }
 }

@@ -65,7 +65,8 @@ package struct EditableQueue: Sendable {
     package var settings: [QueueSetting] {
         if rules.type == .stream { return [.maxBytes, .maxAge] }
         let hasDeliveryLimit = rules.type == .quorum || broker.has(.classicDeliveryLimit)
-        return QueueSetting.allCases.filter { $0 != .maxAge && ($0 != .deliveryLimit || hasDeliveryLimit) }
+        let lacking: [QueueSetting] = hasDeliveryLimit ? [.maxAge] : [.maxAge, .deliveryLimit]
+        return QueueSetting.allCases.filter { !lacking.contains($0) }
     }
 
     /// What the queue can do when it is full.

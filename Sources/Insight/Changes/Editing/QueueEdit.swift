@@ -148,7 +148,8 @@ package struct QueueEdit: Hashable, Sendable {
             policy.definition = Self.neutralDefinition(for: queue)
             ownKeys.formUnion(policy.definition.keys)
         }
-        let isCopy = detachedFrom != nil || (policy.ownKeys != nil && !changesSharedPolicy)
+        let staysCopy = policy.ownKeys != nil && !changesSharedPolicy
+        let isCopy = detachedFrom != nil || staysCopy
         if isCopy { policy.markAsCopy(except: ownKeys) }
         policyChange = PolicyChange(setting: policy, replacing: replaced)
         if changesSharedPolicy, let replaced {
@@ -187,7 +188,7 @@ package struct QueueEdit: Hashable, Sendable {
         return ["overflow": queue.queue.arguments[QueueSetting.overflow.argument] ?? "drop-head"]
     }
 
-    /// Checks that the queue gets the new values and keeps the others, whatever its other policies say.
+    /// Checks that each changed setting takes effect, and that no other setting changes. Another policy can prevent both.
     private func verify(_ newRules: QueueRules, of queue: EditableQueue) throws(Problem) {
         for setting in queue.settings {
             let change = changes.first { $0.setting == setting }

@@ -66,7 +66,9 @@ package enum QueueSetting: String, CaseIterable, Sendable {
 
     /// Reads what a user has typed. An empty text removes the setting, and so does "none" in place of a figure.
     func value(of text: String) throws(Problem) -> JSONValue? {
-        if text.isEmpty || (text == "none" && !isOfDeadLetters) { return self == .overflow ? "drop-head" : nil }
+        // An exchange or a routing key may be called "none".
+        let saysNone = text == "none" && !isOfDeadLetters
+        if text.isEmpty || saysNone { return self == .overflow ? "drop-head" : nil }
         switch self {
         case .maxLength: return try number(text, in: 0...Int(Int32.max), of: "messages")
         case .maxBytes: return try number(text, in: 0...Int(Int64.max), of: "bytes")

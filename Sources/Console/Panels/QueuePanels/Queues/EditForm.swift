@@ -92,8 +92,10 @@ private struct EditForm: Sendable {
         let changes = (try? edit(from: fields))?.changes
         var annotations: [FieldKey: Form.Annotation] = [:]
         for original in self.fields where original.key != .scope {
-            let settings = queue.settings.filter {
-                $0.key == original.key || ($0.isOfDeadLetters && original.key == .deadLetters)
+            let isWholeRoute = original.key == .deadLetters
+            let settings = queue.settings.filter { setting in
+                let isPartOfRoute = isWholeRoute && setting.isOfDeadLetters
+                return setting.key == original.key || isPartOfRoute
             }
             let oldText = original.key == .overflow ? queue.text(of: .overflow) : original.text
             guard fields[original.key].text.exact != oldText.exact else {
@@ -106,8 +108,8 @@ private struct EditForm: Sendable {
             // A setting that a policy can change waits for the rebuild that another one needs.
             let waits = !own.contains(where: \.needsRebuild) && changes?.contains(where: \.needsRebuild) == true
             let note = waits ? "by policy, with the rebuild" : way
-            annotations[original.key] = Form.Annotation(
-                oldValue: oldText.isEmpty ? "none" : oldText, note: own.isEmpty ? "" : note)
+            let oldValue = oldText.isEmpty ? "none" : oldText
+            annotations[original.key] = Form.Annotation(oldValue: oldValue, note: own.isEmpty ? "" : note)
         }
         return annotations
     }
