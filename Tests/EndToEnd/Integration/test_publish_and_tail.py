@@ -11,8 +11,7 @@ import pytest
 
 from brokers import PATIENCE, eventually
 
-on_both = pytest.mark.parametrize(
-    "product, release", [("warren", "3.10"), ("rabbitmq", "4.3")], ids=["warren", "4.3"], indirect=["release"])
+on_both = pytest.mark.parametrize("product", ["warren", "rabbitmq"], ids=["warren", "4.3"])
 
 
 @pytest.fixture
@@ -21,7 +20,12 @@ def product():
 
 
 @pytest.fixture
-def shop(place, release):
+def release():
+    return "4.3"
+
+
+@pytest.fixture
+def shop(place):
     """The queue `q` is bound to the exchange `shop` with `order.*`."""
     place.declare("q", "classic")
     place.bind("q", "shop", "order.*")
