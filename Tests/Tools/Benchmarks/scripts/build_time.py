@@ -2,7 +2,7 @@
 
     python3 Tests/Tools/Benchmarks/scripts/build_time.py [CHECKOUT]
 
-Builds with `./run`, or with `swift build` in a version that lacks it. For a cold build, name a new clone.
+Builds with `./run`. For a cold build, name a new clone.
 """
 import collections, os, pathlib, resource, subprocess, sys, time
 
@@ -18,15 +18,14 @@ def compilers(root):
             continue  # It has just ended.
         if is_here and "-module-name" in words:
             module = words[words.index("-module-name") + 1]
-            if module.lower().startswith("warren") or (root / "Sources" / module).is_dir():
+            if module.lower().startswith("warren"):
                 yield process.name, module, (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def main():
     root = pathlib.Path(sys.argv[1] if sys.argv[1:] else ".").resolve()
     began, seen = time.monotonic(), {}
-    plain = ["swift", "build", "-c", "release", "--product", "warren", "-debug-info-format", "none"]
-    build = subprocess.Popen(["./run", "--version"] if (root / "run").exists() else plain, cwd=root, stdout=sys.stderr)
+    build = subprocess.Popen(["./run", "--version"], cwd=root, stdout=sys.stderr)
     while build.poll() is None:
         seen.update({pid: (module, seconds) for pid, module, seconds in compilers(root)})
         time.sleep(0.2)
