@@ -3,7 +3,7 @@ package import WarrenJournal
 
 package struct NodeConfiguration {
     /// Warren's version, for clients, management and `warren --version`. The changelog's first heading has it too.
-    package static let version = "0.6.0"
+    package static let version = "0.7.0"
 
     /// Name in the cluster, as in "warren1@localhost".
     package var name: String
