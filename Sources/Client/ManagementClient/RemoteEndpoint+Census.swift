@@ -27,7 +27,7 @@ extension RemoteEndpoint: QueueCounting {
         }
 
         /// The overview from which the addresses of the metrics are taken. Without statistics, RabbitMQ lists no
-        /// listeners (findings/overview-without-statistics-has-no-listeners.sh), so the default port is assumed.
+        /// listeners (docs/findings/overview-without-statistics-has-no-listeners.sh), so the default port is assumed.
         var metricsOverview: Overview? {
             guard var overview, overview.statisticsDisabled == true, overview.listeners.isEmpty else { return overview }
             overview.listeners = (runningNodes ?? []).map(MetricsAddresses.defaultListener)

@@ -80,7 +80,8 @@ extension RemoteEndpoint {
         default: break
         }
         // Suspended listeners pass every health check, and only a new connection shows them. The management port is
-        // suspended too, so the AMQP port is tried only if that is closed (findings/suspended-node-passes-checks.sh).
+        // suspended too, so the AMQP port is tried only if that is closed
+        // (docs/findings/suspended-node-passes-checks.sh).
         let isDirect = link.proxy == nil && listeners.contains { $0.port == link.url.port }
         if isDirect, let amqpPort = amqpPorts.first, await link.isRefused(port: link.url.port),
             await link.isRefused(port: amqpPort)

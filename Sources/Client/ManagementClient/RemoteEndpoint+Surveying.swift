@@ -146,7 +146,7 @@ private struct WithSamples<Object: Decodable & Sendable>: Decodable {
     }
 }
 
-/// The name is missing while a vhost is being deleted (findings/vhost-listed-without-name.sh).
+/// The name is missing while a vhost is being deleted (docs/findings/vhost-listed-without-name.sh).
 private struct VhostName: Decodable {
     let name: String?
 }

@@ -9,7 +9,7 @@ internal import WarrenTopology
 /// Acknowledges and requeues the deliveries of one channel, and obtains the proof that their queue has done so.
 ///
 /// While a quorum queue is slow to commit, a channel of RabbitMQ holds acks and requeues back, and discards them if it is
-/// closed (`findings/close-discards-nacks.sh`). No method is answered only after them, so there are two proofs:
+/// closed (`docs/findings/close-discards-nacks.sh`). No method is answered only after them, so there are two proofs:
 ///
 /// - **While messages are held:** a consumer that still holds some subscribes again with a prefetch count of 1, which
 ///   delivers nothing, and is cancelled. Both are committed after everything that the channel has passed on.

@@ -149,7 +149,7 @@ extension Forwarder.End {
         if end.exchange == "", end.queue == nil { end.queue = end.key }
         guard let name = end.queue ?? end.exchange, let uri = end.uri else { return nil }
         // If the URI names no vhost, a shovel uses "/" and not its own vhost, unlike a federation link
-        // (findings/shovel-uri-ignores-its-vhost.sh).
+        // (docs/findings/shovel-uri-ignores-its-vhost.sh).
         self.init(name, isQueue: end.queue != nil, at: uri, defaultVhost: "/")
         key = isQueue ? nil : end.key
     }

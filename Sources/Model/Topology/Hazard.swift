@@ -16,7 +16,7 @@ package enum Hazard: Hashable, Sendable {
     /// A message that has already been returned this many times is dropped at the next return that counts.
     case deliveryLimit(Int, Counting)
     /// A dead letter has arrived with more failed deliveries than this limit. RabbitMQ 4.3 delivers it, and drops it at
-    /// any return, even one that does not count (findings/dead-letter-arrives-over-limit.sh).
+    /// any return, even one that does not count (docs/findings/dead-letter-arrives-over-limit.sh).
     case overDeliveryLimit(Int)
     /// A message expires this many milliseconds after it entered the queue, also while it is held. `notBefore` is the
     /// earliest time at which that can happen, in seconds since 1970; nil if the message's age is not known.

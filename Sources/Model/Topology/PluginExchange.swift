@@ -4,7 +4,7 @@ package struct PluginExchange: Hashable, Sendable {
     package enum BindingEffect: Hashable, Sendable {
         case nothing
         /// The keys are distributed anew when a destination is added or removed. The distribution depends on the order in
-        /// which that happened (findings/consistent-hash-moves-most-keys.sh).
+        /// which that happened (docs/findings/consistent-hash-moves-most-keys.sh).
         case rehashesRing
         /// The keys are distributed anew by any binding, and the same bindings always give the same distribution.
         case rehashesByModulus
@@ -15,7 +15,7 @@ package struct PluginExchange: Hashable, Sendable {
     package let bindingEffect: BindingEffect
     /// Whether a message goes to some of the bound destinations, and nowhere else.
     let routesByBindings: Bool
-    /// Whether the keys in `CC` and `BCC` are part of the hash (findings/modulus-hash-includes-bcc.sh).
+    /// Whether the keys in `CC` and `BCC` are part of the hash (docs/findings/modulus-hash-includes-bcc.sh).
     var hashesAllKeys = false
     /// Whether the key of a binding is its weight, and no routing key.
     package var hasWeights = false

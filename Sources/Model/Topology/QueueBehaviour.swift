@@ -193,7 +193,7 @@ package struct QueueBehaviour: Sendable {
         // Connections are rarely lost, so where only those count, a message is likely to reach only a low limit.
         let isLikelyAtLimit = countsEveryReturn || Self.isLow(deliveryLimit: limit)
         // Where every return counts, use the higher of the two counts, because an upgrade can hide the delivery
-        // count (findings/upgrade-hides-delivery-count.sh).
+        // count (docs/findings/upgrade-hides-delivery-count.sh).
         var count = message.deliveryCount
         if countsEveryReturn, let deliveryCount = count { count = max(deliveryCount, message.acquiredCount) }
         let reachesLimit = if let count { count >= limit } else { isLikelyAtLimit }

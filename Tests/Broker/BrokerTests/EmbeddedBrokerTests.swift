@@ -34,7 +34,7 @@ struct EmbeddedBrokerTests {
         let lines = body.split(separator: "\n", omittingEmptySubsequences: false).map { $0.dropFirst(8) }
         let example = lines.joined(separator: "\n").trimmingCharacters(in: .whitespacesAndNewlines)
         #expect(
-            try String(contentsOf: Repository.root.appending(path: "docs/broker/embedding.md"), encoding: .utf8)
+            try String(contentsOf: Repository.root.appending(path: "docs/embedding.md"), encoding: .utf8)
                 .contains(example))
     }
 

@@ -204,7 +204,7 @@ import WarrenTestSupport
     }
 
     /// RabbitMQ 4.3.6 answers like this after a restart, although the queue held its messages all the time. See
-    /// `findings/history-before-start-is-zero.sh`.
+    /// `docs/findings/history-before-start-is-zero.sh`.
     @Test("the zeros from before RabbitMQ began to measure are unknown, but later zeros are kept")
     func zerosBeforeStart() throws {
         func series(_ values: [Int]) -> String {

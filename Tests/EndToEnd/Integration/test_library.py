@@ -13,7 +13,7 @@ TAKEN = ["ConsoleKit", "Config", "Auth"]
 
 @pytest.mark.long
 def test_a_package_with_common_module_names_runs_the_example_of_the_guide(tmp_path):
-    blocks = re.findall(r"```swift\n(.*?)```", (ROOT / "docs/broker/embedding.md").read_text(), re.S)
+    blocks = re.findall(r"```swift\n(.*?)```", (ROOT / "docs/embedding.md").read_text(), re.S)
     product, example = (next(block for block in blocks if words in block) for words in (".product(", "broker.connect()"))
     subprocess.run(["git", "clone", "--quiet", ROOT, tmp_path / "warren"], check=True)
     subprocess.run(["git", "-C", tmp_path / "warren", "tag", "99.0.0"], check=True)

@@ -54,7 +54,7 @@ struct RefusalTests {
         #expect(AuditReport(snapshot).grade == .c)
     }
 
-    /// Measured on 3.10, 3.13 and 4.3: findings/commit-succeeds-on-full-quorum-queue.sh.
+    /// Measured on 3.10, 3.13 and 4.3: docs/findings/commit-succeeds-on-full-quorum-queue.sh.
     @Test("transactions are unsafe beside a limited quorum queue, but not beside a classic one")
     func transactions() throws {
         var snapshot = try snapshot(product: "Bunny", mode: "transactional", confirmed: 0)

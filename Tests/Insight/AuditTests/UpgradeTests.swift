@@ -79,7 +79,7 @@ struct UpgradeTests {
         return broker
     }
 
-    /// Measured on RabbitMQ 4.3.6: findings/jms-selector-lost-on-restart.sh.
+    /// Measured on RabbitMQ 4.3.6: docs/findings/jms-selector-lost-on-restart.sh.
     @Test("a selector of a JMS topic exchange is a finding with Khepri, and comes before the advice to enable that")
     func selectors() throws {
         func severity(on version: String) throws -> Severity? {

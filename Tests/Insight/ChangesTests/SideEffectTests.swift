@@ -170,7 +170,7 @@ struct SideEffectTests {
         PolicyInfo(vhost: "/", name: name, pattern: "^jobs", priority: priority, definition: definition)
     }
 
-    /// Measured on 3.13.7 and 4.3.6: findings/unrelated-policy-deletes-dead-letters.sh.
+    /// Measured on 3.13.7 and 4.3.6: docs/findings/unrelated-policy-deletes-dead-letters.sh.
     @Test("each way of ending at-least-once dead-lettering counts the waiting dead letters")
     func waitingDeadLetters() async throws {
         let settings: [String: JSONValue] = [
@@ -209,7 +209,7 @@ struct SideEffectTests {
         #expect(try await broker.predicts(.setPolicy(policy(settings))).hasPrefix("A length limit drops 45 messages"))
     }
 
-    /// Measured on 4.3.6: findings/policy-lifts-stream-retention.sh.
+    /// Measured on 4.3.6: docs/findings/policy-lifts-stream-retention.sh.
     @Test("clearing a stream's policy brings back its smaller argument")
     func streamRetention() async throws {
         let jobs = queue("jobs", ready: 200) {
@@ -245,7 +245,7 @@ struct SideEffectTests {
         #expect(try await broker.predicts(.clearPolicy(id("cap"), isOperator: false)).isEmpty)
     }
 
-    /// Measured on 4.3.6: findings/delayed-messages-push-out-ready-ones.sh.
+    /// Measured on 4.3.6: docs/findings/delayed-messages-push-out-ready-ones.sh.
     @Test("delayed messages count towards a new length limit")
     func delayedMessages() async throws {
         let jobs = queue("jobs", ready: 8) {

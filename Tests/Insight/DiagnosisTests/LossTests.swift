@@ -133,7 +133,7 @@ struct LossTests {
         #expect(watch.alarms == ["critical messages-expire codes"])
     }
 
-    /// Measured on RabbitMQ 4.3.6: findings/quorum-queue-counts-get-as-consumer.sh.
+    /// Measured on RabbitMQ 4.3.6: docs/findings/quorum-queue-counts-get-as-consumer.sh.
     @Test("a quorum queue is added up although it counts a polling client as a consumer")
     func polledQuorumQueue() throws {
         let watch = try Watch(minutes: 4) {

@@ -44,7 +44,7 @@ struct QueueBehaviourTests {
             queue.losses(returning: message(deliveries: 20), heldSince: nil) == [.deliveryLimit(20, .lostConnections)])
     }
 
-    /// Measured on 4.3.6: findings/dead-letter-arrives-over-limit.sh.
+    /// Measured on 4.3.6: docs/findings/dead-letter-arrives-over-limit.sh.
     @Test("on 4.3 a dead letter that arrives with more failed deliveries than the limit survives no return")
     func overTheLimit() throws {
         let hazards = behaviour(Given.queue("q", "quorum")).losses(returning: message(deliveries: 21), heldSince: nil)
@@ -180,7 +180,7 @@ struct QueueBehaviourTests {
         #expect(try #require(given.topology.behaviour(of: "delay")).losses(adding: old).isEmpty != isLost)
     }
 
-    /// Measured on 3.10.8, 3.13.7, 4.2.5 and 4.3.6: findings/quorum-queue-counts-headers.sh.
+    /// Measured on 3.10.8, 3.13.7, 4.2.5 and 4.3.6: docs/findings/quorum-queue-counts-headers.sh.
     @Test(
         "only a quorum queue of RabbitMQ 4.3 counts properties towards its limit of bytes",
         arguments: [

@@ -10,7 +10,7 @@ struct LinkTests {
         #expect(brokenLinks(in: pages) == [])
     }
 
-    @Test("an index links to every file of its folder", arguments: [("docs", ".md"), ("findings", ".sh")])
+    @Test("an index links to every file of its folder", arguments: [("docs", ".md"), ("docs/findings", ".sh")])
     func index(folder: String, ending: String) throws {
         let index = try #require(try TextFile.all(".md", in: folder).first { $0.path == folder + "/README.md" })
         let listed = index.links.map { index.target(of: $0).path } + [index.path]

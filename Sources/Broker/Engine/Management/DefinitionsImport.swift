@@ -316,7 +316,7 @@ struct DefinitionsImport {
         case .queue(let name):
             guard let isExclusive = vhosts[vhost]?.isExclusiveByQueue[name] else {
                 // Skip the binding of a skipped server-named queue. RabbitMQ fails here instead, and so cannot import
-                // its own export (findings/definitions-bind-skipped-queue.sh).
+                // its own export (docs/findings/definitions-bind-skipped-queue.sh).
                 if Self.isServerNamed(name) { return false }
                 throw .notFound(EmbeddedEndpoint.title(queue: name, vhost))
             }

@@ -281,7 +281,7 @@ extension QueueCounts {
             }
         }
         // Drop queues that have only delivery counters, because RabbitMQ reports these for two more minutes after a
-        // queue is deleted (findings/metrics-keep-deleted-queues.sh).
+        // queue is deleted (docs/findings/metrics-keep-deleted-queues.sh).
         entries.removeAll { $0.delivered != nil && $0.ready == nil && $0.type == nil && $0.consumers == nil }
         self.init(
             entries: entries, source: .prometheus(nodes: readings.compactMap(\.node)), missing: missing,

@@ -114,8 +114,8 @@ package final class Screen {
         handle = screen
         inputPad = pad
         // While mouse reporting is on, GNU screen 4.9 delays an Escape until the next key press, and the two are then
-        // read as Alt with that key (findings/screen-holds-escape.sh). Every dialog needs Escape to close, so mouse
-        // reporting stays off inside GNU screen.
+        // read as Alt with that key (docs/findings/screen-holds-escape.sh). Every dialog needs Escape to close, so
+        // mouse reporting stays off inside GNU screen.
         let isInGNUScreen = Self.variable("STY")?.isEmpty == false || term.hasPrefix("screen.")
         let supportsMouse = warren_capability("kmous") != nil
         hasMouse = options.hasMouse && !isInGNUScreen && supportsMouse

@@ -1,7 +1,7 @@
 import WarrenManagementModel
 
 /// Keeps a policy with a limit and `reject-publish` from dropping messages. RabbitMQ gives a classic queue the limit
-/// before the overflow mode, so the queue would drop its excess once (findings/policy-drops-before-it-refuses.sh).
+/// before the overflow mode, so the queue would drop its excess once (docs/findings/policy-drops-before-it-refuses.sh).
 struct PolicyStaging {
     private static let limitKeys = ["max-length", "max-length-bytes"]
     /// A queue reports its policy with its statistics, which take up to two intervals.

@@ -121,7 +121,7 @@ extension SideEffectFinder {
 
     /// Records the effects on federation links whose exchange gets a different policy. Any difference restarts the
     /// links, even a new priority or an operator policy that has only queue settings
-    /// (findings/operator-policy-deletes-federation-backlog.sh).
+    /// (docs/findings/operator-policy-deletes-federation-backlog.sh).
     mutating func findLinksWithNewPolicy(in vhost: String, before: PolicyIndex, after: PolicyIndex) throws(Part) {
         // Only a policy can federate an exchange, so one without a policy has no links.
         for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {

@@ -157,7 +157,7 @@ extension SideEffectFinder {
         on broker: EndpointCapabilities
     ) -> Bool {
         // RabbitMQ applies a classic queue's new limit before its new overflow mode. So a queue that is switched to
-        // rejecting publishes still drops its excess once (findings/policy-drops-before-it-refuses.sh), unless
+        // rejecting publishes still drops its excess once (docs/findings/policy-drops-before-it-refuses.sh), unless
         // Warren can set the mode in a step before (`isStaged`).
         let dropsFirst =
             broker.has(.dropsBeforeRefusing) && queue.type != .quorum && !oldRules.refusesWhenFull && !isStaged

@@ -135,7 +135,7 @@ struct TopologyExcerpt: Sendable {
     /// A queue with its arguments and the settings of its policies; nil if it does not exist.
     ///
     /// This avoids the queue's statistics, which show the old policy for seconds after a change
-    /// (findings/queue-reports-its-old-policy.sh).
+    /// (docs/findings/queue-reports-its-old-policy.sh).
     func settings(of id: QueueID) throws(Part) -> QueueInfo? {
         let queue: QueueInfo?
         if let queuesOfVhost = queuesByVhost[id.vhost] {

@@ -238,8 +238,8 @@ final class Facts {
     }
 
     /// The virtual hosts whose unroutable messages may be direct replies. Before 4.2, RabbitMQ counts every reply to
-    /// `amq.rabbitmq.reply-to` as dropped (findings/direct-replies-count-as-dropped.sh). A client that replies also
-    /// consumes requests, so drops are taken for replies only if their connection has a consumer.
+    /// `amq.rabbitmq.reply-to` as dropped (docs/findings/direct-replies-count-as-dropped.sh). A client that replies
+    /// also consumes requests, so drops are taken for replies only if their connection has a consumer.
     lazy var vhostsWithReplies: Set<ExactName> = {
         guard observed.traits.has(.countsRepliesAsDropped) else { return [] }
         let channels = observed.clients.channels.values

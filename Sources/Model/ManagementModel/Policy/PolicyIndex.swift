@@ -3,7 +3,7 @@ import WarrenPattern
 /// The policies that a broker lists: which of them apply to an object, and the settings that result.
 ///
 /// Pass in queues that were listed without statistics. A list with statistics keeps showing a queue's former policy for
-/// several seconds on RabbitMQ (findings/queue-reports-its-old-policy.sh).
+/// several seconds on RabbitMQ (docs/findings/queue-reports-its-old-policy.sh).
 package final class PolicyIndex {
     /// Identifies the policies that compete with each other: a vhost's ordinary policies, or its operator policies.
     private struct Group: Hashable {

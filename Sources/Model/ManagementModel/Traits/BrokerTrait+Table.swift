@@ -13,7 +13,7 @@ extension BrokerTrait {
     package static let quorumQueues = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// A transaction is atomic across queues and crashes.
-    /// - Source: docs/reliability/drills.md
+    /// - Source: docs/reliability.md
     package static let atomicTransactions = BrokerTrait(warren: .all)
 
     /// Its documentation says that transactions are not atomic.
@@ -21,11 +21,11 @@ extension BrokerTrait {
     package static let disclaimsAtomicTransactions = BrokerTrait(rabbitMQ: .all)
 
     /// A declaration is on the disk when it is answered, so a crash may follow at once.
-    /// - Source: docs/engine.md
+    /// - Source: docs/architecture.md
     package static let syncsDeclarations = BrokerTrait(warren: .all)
 
     /// It has streams.
-    /// - Source: docs/broker/clients.md
+    /// - Source: docs/broker.md
     package static let streams = BrokerTrait(rabbitMQ: .all, lavinMQ: .all, other: .all)
 
     /// A policy can mirror classic queues (`ha-mode`).
@@ -65,7 +65,7 @@ extension BrokerTrait {
     package static let uncountedRequeues = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// A dead letter keeps its delivery count.
-    /// - Source: findings/dead-letter-arrives-over-limit.sh
+    /// - Source: docs/findings/dead-letter-arrives-over-limit.sh
     package static let deadLettersKeepDeliveryCount = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// With at-least-once dead-lettering, a message that would go round a cycle stays in its queue.
@@ -85,11 +85,11 @@ extension BrokerTrait {
     package static let scheduledMessages = BrokerTrait(rabbitMQ: .since(4, 4))
 
     /// A purge also deletes the delayed messages and the dead letters that a quorum queue keeps.
-    /// - Source: findings/purge-deletes-kept-dead-letters.sh, and measured on RabbitMQ 4.3.6
+    /// - Source: docs/findings/purge-deletes-kept-dead-letters.sh, and measured on RabbitMQ 4.3.6
     package static let purgesHeldMessages = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// Delayed messages count towards a length limit, and the queue drops ready ones in their place.
-    /// - Source: findings/delayed-messages-push-out-ready-ones.sh
+    /// - Source: docs/findings/delayed-messages-push-out-ready-ones.sh
     package static let limitCountsDelayed = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// A `drop-head` limit drops delayed messages too, once no ready ones are left.
@@ -101,11 +101,11 @@ extension BrokerTrait {
     package static let limitsPendingGets = BrokerTrait(rabbitMQ: .since(4, 4))
 
     /// A channel holds back acks and requeues while its quorum queue is slow to commit, and discards them if it is closed.
-    /// - Source: findings/close-discards-nacks.sh
+    /// - Source: docs/findings/close-discards-nacks.sh
     package static let holdsBackSettlements = BrokerTrait(rabbitMQ: .all)
 
     /// When a node is silent for three seconds, the others requeue what its clients hold, and ignore their later acks.
-    /// - Source: docs/broker/clusters.md
+    /// - Source: docs/broker.md
     package static let requeuesForSilentNode = BrokerTrait(warren: .all)
 
     /// Every quorum queue delivers by priority.
@@ -133,19 +133,19 @@ extension BrokerTrait {
     package static let internalRetryQueues = BrokerTrait(lavinMQ: .since(2, 11))
 
     /// A policy's retention wins over a stream's argument, whether it is larger or smaller.
-    /// - Source: findings/policy-lifts-stream-retention.sh
+    /// - Source: docs/findings/policy-lifts-stream-retention.sh
     package static let policyOverridesRetention = BrokerTrait(rabbitMQ: .all)
 
     /// A message gets its expiry when it enters a queue, so a new TTL does not apply to the backlog.
-    /// - Source: findings/new-ttl-spares-backlog.sh
+    /// - Source: docs/findings/new-ttl-spares-backlog.sh
     package static let expiryIsSetOnArrival = BrokerTrait(rabbitMQ: .all, warren: .all)
 
     /// When at-least-once dead-lettering ends for any reason, the dead letters that wait are deleted.
-    /// - Source: findings/unrelated-policy-deletes-dead-letters.sh
+    /// - Source: docs/findings/unrelated-policy-deletes-dead-letters.sh
     package static let dropsWaitingDeadLetters = BrokerTrait(rabbitMQ: .all, other: .all)
 
     /// A commit succeeds although a full quorum queue has refused its messages.
-    /// - Source: findings/commit-succeeds-on-full-quorum-queue.sh
+    /// - Source: docs/findings/commit-succeeds-on-full-quorum-queue.sh
     package static let commitHidesRefusals = BrokerTrait(rabbitMQ: .all, other: .all)
 
     /// A classic queue obeys `reject-publish-dlx`. LavinMQ accepts it, and drops its oldest messages.
@@ -153,11 +153,11 @@ extension BrokerTrait {
     package static let rejectPublishDLX = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// A classic queue applies a new limit before a new overflow mode.
-    /// - Source: findings/policy-drops-before-it-refuses.sh
+    /// - Source: docs/findings/policy-drops-before-it-refuses.sh
     package static let dropsBeforeRefusing = BrokerTrait(rabbitMQ: .all)
 
     /// The byte limit of a quorum queue counts the properties too.
-    /// - Source: findings/quorum-queue-counts-headers.sh
+    /// - Source: docs/findings/quorum-queue-counts-headers.sh
     package static let byteLimitCountsProperties = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// A byte limit counts the properties, the exchange and the routing key too.
@@ -165,7 +165,7 @@ extension BrokerTrait {
     package static let byteLimitCountsEnvelope = BrokerTrait(lavinMQ: .all, other: .all)
 
     /// A classic queue ignores the timeout that the API shows for its consumers.
-    /// - Source: findings/classic-queue-ignores-listed-timeout.sh
+    /// - Source: docs/findings/classic-queue-ignores-listed-timeout.sh
     package static let classicIgnoresConsumerTimeout = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// An auto-delete queue is deleted before it gets its last consumer's messages back.
@@ -235,7 +235,7 @@ extension BrokerTrait {
     package static let rejectsMirroringPolicies = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// It has no plugins, so it refuses other queue types and other components of parameters.
-    /// - Source: docs/broker/clients.md
+    /// - Source: docs/broker.md
     package static let fixedFeatures = BrokerTrait(warren: .all)
 
     /// It hashes all passwords with MD5, and its definitions do not say so.
@@ -253,7 +253,7 @@ extension BrokerTrait {
     package static let forwarders = BrokerTrait(rabbitMQ: .all, lavinMQ: .all)
 
     /// A shovel or a link can be restarted on request, which may delete its backlog.
-    /// - Source: docs/console/changes.md
+    /// - Source: docs/changes.md
     package static let restartableForwarders = BrokerTrait(rabbitMQ: .all)
 
     /// Only an administrator may start a shovel whose URI has no password.
@@ -284,15 +284,15 @@ extension BrokerTrait {
     package static let raftMetadata = BrokerTrait(rabbitMQ: .since(4, 3), warren: .all)
 
     /// Even a single node does, so a transient exchange survives its restart.
-    /// - Source: findings/transient-exchange-survives-restart.sh
+    /// - Source: docs/findings/transient-exchange-survives-restart.sh
     package static let raftMetadataOnSingleNode = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// It may keep its definitions in Khepri, where a restart loses the selectors of JMS topic exchanges.
-    /// - Source: findings/jms-selector-lost-on-restart.sh
+    /// - Source: docs/findings/jms-selector-lost-on-restart.sh
     package static let mayLoseSelectors = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// A node in a minority serves no clients.
-    /// - Source: docs/broker/clusters.md
+    /// - Source: docs/broker.md
     package static let minorityServesNothing = BrokerTrait(warren: .all)
 
     /// The members of a quorum queue can be listed, added and removed.
@@ -316,7 +316,7 @@ extension BrokerTrait {
     package static let nodeCounters = BrokerTrait(rabbitMQ: .since(3, 10), warren: .all)
 
     /// The sums in its metrics include the channels that have closed, and count a transaction only at its commit.
-    /// - Source: docs/broker/api.md
+    /// - Source: docs/broker.md
     package static let metricsKeepClosedChannels = BrokerTrait(warren: .all)
 
     /// It builds a whole list for each of its pages, so that a page costs it nearly as much as all of them.
@@ -346,7 +346,7 @@ extension BrokerTrait {
     package static let delayedStatistics = BrokerTrait(rabbitMQ: .all)
 
     /// All its figures are current.
-    /// - Source: docs/broker/api.md
+    /// - Source: docs/broker.md
     package static let liveStatistics = BrokerTrait(warren: .all)
 
     /// It answers the requests of ``Surveying``, such as for the past counters of one object.
@@ -378,7 +378,7 @@ extension BrokerTrait {
     package static let exchangesCountUnroutable = BrokerTrait(lavinMQ: .all)
 
     /// It counts direct replies as unroutable.
-    /// - Source: findings/direct-replies-count-as-dropped.sh and docs/console/broker-differences.md
+    /// - Source: docs/findings/direct-replies-count-as-dropped.sh and docs/console/broker-differences.md
     package static let countsRepliesAsDropped = BrokerTrait(rabbitMQ: .before(4, 2))
 
     /// It counts the messages of a delayed exchange as unroutable.
@@ -441,7 +441,7 @@ extension BrokerTrait {
     package static let countsQueuesOverAPI = BrokerTrait(rabbitMQ: .all)
 
     /// It can list all queues in one reply, with only some `columns`.
-    /// - Source: docs/broker/api.md
+    /// - Source: docs/broker.md
     package static let cheapColumns = BrokerTrait(warren: .all)
 
     /// Its queues can be sorted by type, which finds the streams.
@@ -453,7 +453,7 @@ extension BrokerTrait {
     package static let asciiOnlyFilter = BrokerTrait(rabbitMQ: .all)
 
     /// Its name filter matches regular expressions against bytes.
-    /// - Source: docs/broker/clients.md
+    /// - Source: docs/broker.md
     package static let filtersBytes = BrokerTrait(warren: .all)
 
     /// Getting messages with `ack_requeue_true` deletes them, and `ack_requeue_false` is called `get`.
@@ -469,6 +469,6 @@ extension BrokerTrait {
     package static let unescapedMetricLabels = BrokerTrait(rabbitMQ: .since(3, 10).before(3, 11))
 
     /// It may have the requests under `/api/warren`.
-    /// - Source: docs/broker/api.md
+    /// - Source: docs/broker.md
     package static let warrenAPI = BrokerTrait(warren: .all)
 }

@@ -12,10 +12,10 @@ private func goldensOfKeys() throws {
     let page = KeysPage.text
     #expect(Action.all.filter { !page.contains("| `\($0.name)` |") }.map(\.name) == [])
     let root = Repository.root
-    try expectGolden(page, in: root.appending(path: "docs/console/keys.md").standardized)
+    try expectGolden(page, in: root.appending(path: "docs/keys.md").standardized)
 }
 
-/// Writes `docs/console/keys.md`.
+/// Writes `docs/keys.md`.
 private enum KeysPage {
     private static let introduction = """
         # Keys

@@ -105,7 +105,7 @@ class Bench:
         """Changes this behaviour's virtual host; the status and the body.
 
         One worker at a time: of two vhosts whose tracing is switched together, RabbitMQ 3.10.8 may forget one
-        (findings/tracing-switch-is-lost.sh)."""
+        (docs/findings/tracing-switch-is-lost.sh)."""
         with open(__file__) as turn:
             fcntl.flock(turn, fcntl.LOCK_EX)
             return self.api("PUT", f"/api/vhosts/{self.parameters.virtual_host}", body)

@@ -1,4 +1,4 @@
-# Sourced by findings/*.sh: a RabbitMQ and pinned Python packages of the script's own, both gone when it ends.
+# Sourced by docs/findings/*.sh: a RabbitMQ and pinned Python packages of the script's own, both gone when it ends.
 #
 #     broker [OPTION …]          starts 4.3, with options of rabbitmq.py; sets $amqp and $http, the ports of its first node,
 #                                and $last_amqp. `release=3.13 broker` starts another release.

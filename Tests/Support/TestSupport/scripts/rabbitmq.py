@@ -411,7 +411,7 @@ def started(arguments, data, holder):
             if attempt == ATTEMPTS - 1:
                 raise
             # Half a cluster has written down ports and nodes that are gone. And RabbitMQ 3.10 leaves all feature flags
-            # off if its first start was cut short (findings/cut-first-start-leaves-flags-off.sh).
+            # off if its first start was cut short (docs/findings/cut-first-start-leaves-flags-off.sh).
             if is_first_start:
                 shutil.rmtree(data)
                 os.makedirs(data)
