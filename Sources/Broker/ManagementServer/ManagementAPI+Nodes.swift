@@ -94,8 +94,7 @@ extension ManagementAPI {
     func emptyList(_ request: APIRequest) async throws -> APIReply { try .json([JSONValue]()) }
 }
 
-/// A node as the API serves it, with extra fields that `rabbitmqadmin` 2 requires. `docs/broker.md` lists their
-/// constant values.
+/// A node as the API serves it, with extra fields that `rabbitmqadmin` 2 requires. Their values are constants.
 private struct ServedNode: Encodable {
     let node: NodeInfo
 

@@ -6,6 +6,10 @@ internal import WarrenServerTLS
 
 /// RabbitMQ's management API over any endpoint: routes, shapes and status codes as RabbitMQ 3.10 has them
 /// (https://www.rabbitmq.com/docs/management, "HTTP API").
+///
+/// A field for which Warren has no value is left out, so that no monitor mistakes it for a measured 0. That applies to
+/// the Erlang figures, `consumer_utilisation`, `idle_since`, `messages_ram`, `messages_persistent`,
+/// `head_message_timestamp`, `churn_rates`, and the samples that `lengths_age` and `msg_rates_age` request.
 struct ManagementAPI: Sendable {
     /// The endpoint that the routes query. While a request is being answered, it is restricted to the permissions of
     /// that request's user.

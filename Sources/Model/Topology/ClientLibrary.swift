@@ -3,7 +3,7 @@ package import WarrenManagementModel
 /// What a client library does by default when the broker refuses or returns a message, and which setting changes that.
 ///
 /// Each row was measured against RabbitMQ 4.3.6, with confirms on and nothing else changed. A framework announces only
-/// the library below it, so a row covers its frameworks too. docs/reliability.md has the same table.
+/// the library below it, so a row covers its frameworks too.
 package struct ClientLibrary: Hashable, Sendable {
     /// How the library treats a nack or a return.
     package struct Handling: Hashable, Sendable {

@@ -2,6 +2,9 @@ internal import WarrenManagementModel
 
 /// The metrics of RabbitMQ's Prometheus plugin that Warren can provide, grouped into the families that
 /// `/metrics/detailed?family=…` accepts (https://www.rabbitmq.com/docs/prometheus#detailed-endpoint).
+///
+/// There are no Erlang, disk I/O or authentication metrics. `rabbitmq_message_size_bytes` and
+/// `rabbitmq_raft_commit_latency_seconds` are also left out, because measuring them would slow down every message.
 enum MetricFamilies {
     typealias Family<Subject> = (name: String, metrics: [Metric<Subject>])
 
