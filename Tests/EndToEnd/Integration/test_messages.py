@@ -374,7 +374,7 @@ def test_a_queue_is_deleted_with_a_copy_only_once_it_is_empty_and_u_brings_it_ba
 
 @pytest.mark.parametrize("release", ["4.3"], indirect=True)
 def test_the_guide_leads_from_a_warren_to_a_rabbitmq_cluster(new_warren, new_rabbitmq, release, binary, tmp_path):
-    """Runs the commands of docs/broker/to-rabbitmq.md. They must ignore the default vhost of the old broker's context."""
+    """Runs the commands of "Move to RabbitMQ" in docs/upgrade.md. They must ignore the default vhost of the old broker's context."""
     old, new = new_warren().start(), new_rabbitmq(release, "--nodes", "3").start()
     (tmp_path / "warren").mkdir()
     (tmp_path / "warren/config.yaml").write_text(f"contexts:\n  old: {{url: '{old.url()}', vhost: /}}\n  new: {{url: '{new.url()}'}}\n")
@@ -389,8 +389,9 @@ def test_the_guide_leads_from_a_warren_to_a_rabbitmq_cluster(new_warren, new_rab
         values(address(old, vhost), "--declare", f"{queue}={kind}", "--fill", queue)
     old.channel().queue_bind("orders", "amq.topic", "order.#")
 
-    guide = (HERE.parents[2] / "docs/broker/to-rabbitmq.md").read_text()
-    scripts = [part.partition("```")[0] for part in guide.split("```sh\n")[1:]]
+    guide = (HERE.parents[2] / "docs/upgrade.md").read_text()
+    section = guide.partition("\n## Move to RabbitMQ\n")[2].partition("\n## ")[0]
+    scripts = [part.partition("```")[0] for part in section.split("```sh\n")[1:]]
     environment = {"XDG_CONFIG_HOME": tmp_path, "XDG_STATE_HOME": tmp_path, "PATH": f"{pathlib.Path(binary).parent}:{os.environ['PATH']}"}
     assert len(scripts) == 3
     for script in scripts:

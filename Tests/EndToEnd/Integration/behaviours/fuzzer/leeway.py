@@ -137,7 +137,7 @@ def automatic_acks_race_with_limit(method, fields, channel, player):
 
 @rule
 def commit_cannot_be_refused(method, fields, channel, player):
-    """Warren commits into a full queue with reject-publish (guarantees.md). RabbitMQ commits a part, and says so."""
+    """Warren commits into a full queue with reject-publish (docs/broker.md). RabbitMQ commits a part, and says so."""
     publishes = method == "tx.commit" and "basic.publish" in channel.uncommitted_methods
     return publishes and any(refuses_when_full(queue.arguments) for queue in player.queues.values())
 
