@@ -11,7 +11,7 @@ from brokers import HERE
 for path in sorted(HERE.glob("behaviours/*.py")):
     importlib.import_module(path.stem)
 
-GUIDE = HERE.parents[2] / "docs/console/broker-differences.md"
+GUIDE = HERE / "behaviours/README.md"
 # The columns of its tables.
 RELEASES = ["3.10", "4.0", "4.3"]
 BEHAVIOURS = [name for name in bench.BEHAVIOURS if name not in bench.DIFFERENCES]

@@ -1,4 +1,7 @@
 /// How brokers differ. A product that a row does not name lacks the trait. Each row says where it is known from.
+///
+/// `differences.py` and `differences_amqp.py` are in Tests/EndToEnd/Integration/behaviours. The README.md there has
+/// their results on each release, which the tests check against real brokers.
 extension BrokerTrait {
     // MARK: What a queue does with a message
 
@@ -13,7 +16,7 @@ extension BrokerTrait {
     package static let quorumQueues = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// A transaction is atomic across queues and crashes.
-    /// - Source: docs/reliability.md
+    /// - Source: Tests/Broker/EngineTests/Store/DurableTransactionTests.swift
     package static let atomicTransactions = BrokerTrait(warren: .all)
 
     /// Its documentation says that transactions are not atomic.
@@ -21,15 +24,15 @@ extension BrokerTrait {
     package static let disclaimsAtomicTransactions = BrokerTrait(rabbitMQ: .all)
 
     /// A declaration is on the disk when it is answered, so a crash may follow at once.
-    /// - Source: docs/architecture.md
+    /// - Source: Tests/Broker/EngineTests/Store/DurabilityTests.swift
     package static let syncsDeclarations = BrokerTrait(warren: .all)
 
     /// It has streams.
-    /// - Source: docs/broker.md
+    /// - Source: RabbitMQ, "Streams"; LavinMQ 2.9's source code; for Warren, `QueueArguments.checkType`
     package static let streams = BrokerTrait(rabbitMQ: .all, lavinMQ: .all, other: .all)
 
     /// A policy can mirror classic queues (`ha-mode`).
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `mirroring_policy` in differences.py, and Tests/Broker/EngineTests/Mirroring
     package static let mirroredQueues = BrokerTrait(rabbitMQ: .before(4, 0), warren: .all)
 
     /// By default, even a mirror that lacks messages can become the leader.
@@ -57,11 +60,11 @@ extension BrokerTrait {
     package static let negativeLimitIsUnlimited = BrokerTrait(rabbitMQ: .since(4, 0), warren: .all)
 
     /// It sometimes does not count the last deliveries and acks of a channel that closes.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: observed on RabbitMQ; no test or finding reproduces it
     package static let missesAcksOfClosedChannels = BrokerTrait(rabbitMQ: .all)
 
     /// A `basic.nack` does not count towards the delivery limit.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `counted_nack` in differences_amqp.py
     package static let uncountedRequeues = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// A dead letter keeps its delivery count.
@@ -105,7 +108,8 @@ extension BrokerTrait {
     package static let holdsBackSettlements = BrokerTrait(rabbitMQ: .all)
 
     /// When a node is silent for three seconds, the others requeue what its clients hold, and ignore their later acks.
-    /// - Source: docs/broker.md
+    /// - Source: Tests/Broker/EngineTests/Quorum/QuorumOriginTests.swift and
+    ///   Tests/Broker/RaftTests/PeerMonitorTests.swift
     package static let requeuesForSilentNode = BrokerTrait(warren: .all)
 
     /// Every quorum queue delivers by priority.
@@ -173,7 +177,7 @@ extension BrokerTrait {
     package static let autoDeletesBeforeRequeue = BrokerTrait(rabbitMQ: .all)
 
     /// A stream can be purged.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: LavinMQ 2.9's source code; for RabbitMQ, `stream_purge` in differences.py
     package static let purgesStreams = BrokerTrait(lavinMQ: .all)
 
     /// A new binding also affects the exchanges that route to its exchange.
@@ -199,7 +203,7 @@ extension BrokerTrait {
     package static let userLimits = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// A vhost can have a default queue type. RabbitMQ 3.10 accepts the field and ignores it.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `default_type` in differences.py
     package static let defaultQueueType = BrokerTrait(rabbitMQ: .since(3, 11), warren: .all)
 
     /// Every vhost has a default queue type, even if none is reported.
@@ -231,11 +235,11 @@ extension BrokerTrait {
     package static let revisedPolicyTable = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// It refuses a policy with `ha-mode`.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `mirroring_policy` in differences.py
     package static let rejectsMirroringPolicies = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// It has no plugins, so it refuses other queue types and other components of parameters.
-    /// - Source: docs/broker.md
+    /// - Source: `QueueArguments.checkType` and `ManagementAPI.findParameters`
     package static let fixedFeatures = BrokerTrait(warren: .all)
 
     /// It hashes all passwords with MD5, and its definitions do not say so.
@@ -253,7 +257,7 @@ extension BrokerTrait {
     package static let forwarders = BrokerTrait(rabbitMQ: .all, lavinMQ: .all)
 
     /// A shovel or a link can be restarted on request, which may delete its backlog.
-    /// - Source: docs/changes.md
+    /// - Source: Tests/EndToEnd/ConsoleEndToEndTests/PluginPanelsTests.swift shows the restart
     package static let restartableForwarders = BrokerTrait(rabbitMQ: .all)
 
     /// Only an administrator may start a shovel whose URI has no password.
@@ -292,11 +296,11 @@ extension BrokerTrait {
     package static let mayLoseSelectors = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// A node in a minority serves no clients.
-    /// - Source: docs/broker.md
+    /// - Source: Tests/Broker/EngineTests/Cluster/MinorityTests.swift
     package static let minorityServesNothing = BrokerTrait(warren: .all)
 
     /// The members of a quorum queue can be listed, added and removed.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `members` in differences.py, and Tests/Broker/AMQPServerTests/Cluster/QueueElsewhereTests.swift
     package static let memberChanges = BrokerTrait(rabbitMQ: .since(3, 13), warren: .all)
 
     /// It reports the members of a queue promptly, even while one of them is silent.
@@ -316,7 +320,7 @@ extension BrokerTrait {
     package static let nodeCounters = BrokerTrait(rabbitMQ: .since(3, 10), warren: .all)
 
     /// The sums in its metrics include the channels that have closed, and count a transaction only at its commit.
-    /// - Source: docs/broker.md
+    /// - Source: `lostPublishes` in Tests/Broker/ManagementServerTests/MetricsTests.swift shows the closed channels
     package static let metricsKeepClosedChannels = BrokerTrait(warren: .all)
 
     /// It builds a whole list for each of its pages, so that a page costs it nearly as much as all of them.
@@ -328,11 +332,11 @@ extension BrokerTrait {
     package static let logsMemberStatus = BrokerTrait(rabbitMQ: .all)
 
     /// The leader of one quorum queue can be moved.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `one_leader` in differences.py, and Tests/Broker/AMQPServerTests/Cluster/QueueElsewhereTests.swift
     package static let movesLeaders = BrokerTrait(warren: .all)
 
     /// The leaders of all quorum queues can be spread over the nodes.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `all_leaders` in differences.py
     package static let spreadsLeaders = BrokerTrait(rabbitMQ: .all, warren: .all)
 
     /// Spreading the leaders also moves mirrored queues, by dropping their mirrors.
@@ -342,11 +346,11 @@ extension BrokerTrait {
     // MARK: Statistics
 
     /// In a list with statistics, even the depth of a queue is some seconds old.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `figures` in differences.py
     package static let delayedStatistics = BrokerTrait(rabbitMQ: .all)
 
     /// All its figures are current.
-    /// - Source: docs/broker.md
+    /// - Source: `EmbeddedEndpoint`, which asks the nodes for each listing
     package static let liveStatistics = BrokerTrait(warren: .all)
 
     /// It answers the requests of ``Surveying``, such as for the past counters of one object.
@@ -378,7 +382,7 @@ extension BrokerTrait {
     package static let exchangesCountUnroutable = BrokerTrait(lavinMQ: .all)
 
     /// It counts direct replies as unroutable.
-    /// - Source: docs/findings/direct-replies-count-as-dropped.sh and docs/console/broker-differences.md
+    /// - Source: docs/findings/direct-replies-count-as-dropped.sh
     package static let countsRepliesAsDropped = BrokerTrait(rabbitMQ: .before(4, 2))
 
     /// It counts the messages of a delayed exchange as unroutable.
@@ -394,7 +398,7 @@ extension BrokerTrait {
     package static let countsPersistentBytes = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// Its list misses connections that are younger than some seconds.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `new_connection` in differences.py
     package static let listsConnectionsLate = BrokerTrait(rabbitMQ: .all)
 
     /// It lists the sessions and links of AMQP 1.0 clients.
@@ -417,7 +421,7 @@ extension BrokerTrait {
     // MARK: Requests
 
     /// A monitoring user sees every vhost, but its queues only with a permission there.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `queues_for_monitoring` in differences.py, and Tests/EndToEnd/Integration/test_check.py
     package static let listsClosedVhosts = BrokerTrait(rabbitMQ: .all, warren: .all)
 
     /// It lists the deprecated features that are in use.
@@ -425,7 +429,7 @@ extension BrokerTrait {
     package static let listsDeprecatedFeatures = BrokerTrait(rabbitMQ: .since(3, 13))
 
     /// It lists queues with `disable_stats` and `enable_queue_totals`.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `classic_totals` and `quorum_totals` in differences.py
     package static let queuesWithoutStatistics = BrokerTrait(rabbitMQ: .since(3, 10))
 
     /// It reports the current counts of one queue without listing the others.
@@ -437,15 +441,15 @@ extension BrokerTrait {
     package static let cutsUnpagedLists = BrokerTrait(lavinMQ: .all)
 
     /// The management API supplies the counts of nodes that serve no metrics.
-    /// - Source: docs/connect.md
+    /// - Source: Tests/Client/ManagementClientTests/CensusTests.swift
     package static let countsQueuesOverAPI = BrokerTrait(rabbitMQ: .all)
 
     /// It can list all queues in one reply, with only some `columns`.
-    /// - Source: docs/broker.md
+    /// - Source: Sources/Broker/ManagementServer/Columns.swift
     package static let cheapColumns = BrokerTrait(warren: .all)
 
     /// Its queues can be sorted by type, which finds the streams.
-    /// - Source: docs/console/broker-differences.md
+    /// - Source: `sort` in RabbitMQ's HTTP API reference; `sorted_totals` in differences.py shows an exception
     package static let sortsQueuesByType = BrokerTrait(rabbitMQ: .all)
 
     /// By default, its name filter ignores the case of ASCII letters only.
@@ -453,7 +457,7 @@ extension BrokerTrait {
     package static let asciiOnlyFilter = BrokerTrait(rabbitMQ: .all)
 
     /// Its name filter matches regular expressions against bytes.
-    /// - Source: docs/broker.md
+    /// - Source: `NameExpression` and `Pattern`
     package static let filtersBytes = BrokerTrait(warren: .all)
 
     /// Getting messages with `ack_requeue_true` deletes them, and `ack_requeue_false` is called `get`.
@@ -469,6 +473,6 @@ extension BrokerTrait {
     package static let unescapedMetricLabels = BrokerTrait(rabbitMQ: .since(3, 10).before(3, 11))
 
     /// It may have the requests under `/api/warren`.
-    /// - Source: docs/broker.md
+    /// - Source: Sources/Broker/ManagementServer/Routes.swift
     package static let warrenAPI = BrokerTrait(warren: .all)
 }

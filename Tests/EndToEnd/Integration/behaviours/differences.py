@@ -1,5 +1,5 @@
 """What the console asks of a management API and where brokers differ: a function for each row of the tables in
-docs/console/broker-differences.md, which says how to add one.
+the README.md of this directory, which says how to add one.
 
 The docstring is the row's first cell. What the function returns is the cell of the broker that it ran on.
 """

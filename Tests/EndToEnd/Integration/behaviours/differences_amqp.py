@@ -1,4 +1,4 @@
-"""What brokers do otherwise over AMQP: the rows of broker-differences.md that need no management API (see differences.py)."""
+"""What brokers do otherwise over AMQP: the rows of README.md that need no management API (see differences.py)."""
 
 import pika
 from pika import spec
