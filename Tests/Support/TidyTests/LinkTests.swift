@@ -6,13 +6,15 @@ struct LinkTests {
     @Test("every relative link leads to a file, and to a heading if it names one")
     func links() throws {
         let pages = try TextFile.all(".md")
-        try #require(pages.contains { $0.path == "docs/README.md" })
+        try #require(pages.contains { $0.path == "docs/architecture.md" })
         #expect(brokenLinks(in: pages) == [])
     }
 
-    @Test("an index links to every file of its folder", arguments: [("docs", ".md"), ("docs/findings", ".sh")])
-    func index(folder: String, ending: String) throws {
-        let index = try #require(try TextFile.all(".md", in: folder).first { $0.path == folder + "/README.md" })
+    @Test(
+        "an index links to every file of its folder",
+        arguments: [("README.md", "docs", ".md"), ("docs/findings/README.md", "docs/findings", ".sh")])
+    func index(path: String, folder: String, ending: String) throws {
+        let index = try #require(try TextFile.all(".md").first { $0.path == path })
         let listed = index.links.map { index.target(of: $0).path } + [index.path]
         #expect(try TextFile.all(ending, in: folder).map(\.path).filter { !listed.contains($0) } == [])
     }

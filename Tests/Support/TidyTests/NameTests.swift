@@ -1,12 +1,11 @@
 import Foundation
 import Testing
 
-@Suite("the guides to the code name only what exists")
+@Suite("the guide to the code names only what exists")
 struct NameTests {
-    @Test(
-        "each type, member and file of a guide is in the code", arguments: ["docs/architecture.md", "docs/engine.md"])
-    func guide(path: String) throws {
-        let page = try #require(try TextFile.all(".md", in: "docs").first { $0.path == path })
+    @Test("each type, member and file of the guide is in the code")
+    func guide() throws {
+        let page = try #require(try TextFile.all(".md", in: "docs").first { $0.path == "docs/architecture.md" })
         let files = try ["Sources", "Tests"].flatMap { try TextFile.all(".swift", in: $0) }
         #expect(CodeIndex(files).unknownNames(in: page) == [])
     }

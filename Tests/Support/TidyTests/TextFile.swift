@@ -5,7 +5,7 @@ import WarrenTestSupport
 struct TextFile {
     static let root = Repository.root.resolvingSymlinksInPath()
 
-    /// From the top of the repository, such as `docs/README.md`.
+    /// From the top of the repository, such as `docs/install.md`.
     let path: String
     let lines: [String]
 
