@@ -47,7 +47,7 @@ struct BrokerOptions: ParsableArguments {
         help: "Memory limit per node, in MiB. Above it, publishers are blocked.")
     var memoryLimitMiB = 1024
 
-    @Option(help: "Directory for durable data. It is created if it does not exist.", completion: .directory)
+    @Option(help: "Directory for durable data; created if it is missing.", completion: .directory)
     var data: String?
 
     @Flag(help: "Keep no data after exit. A cluster uses a temporary directory so that its nodes can restart.")

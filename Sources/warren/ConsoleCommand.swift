@@ -33,7 +33,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup(title: "A remote broker") var remote: EndpointOptions
     @OptionGroup(title: "A remote broker") var brokerLog: BrokerLogOptions
-    @OptionGroup(visibility: .hidden) var broker: BrokerOptions
+    @OptionGroup(title: "Without an address") var broker: BrokerOptions
     @OptionGroup var display: DisplayOptions
     @OptionGroup var logging: LogOptions
 

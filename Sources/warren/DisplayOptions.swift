@@ -27,7 +27,7 @@ struct DisplayOptions: ParsableArguments {
             "How long a consumer may hold a message; by default 60.", valueName: "seconds", visibility: .hidden))
     var patience: Double?
 
-    @OptionGroup(visibility: .hidden) var history: HistoryOptions
+    @OptionGroup var history: HistoryOptions
 
     func validate() throws {
         if let patience, !Context.patienceRange.contains(patience) {

@@ -55,10 +55,11 @@ struct DrillCommand: Subcommand {
 
                 Exit codes: 0 every claim holds, 1 a claim fails, 69 a drill could not test its claim or could not finish, 130 ctrl-c.
                 """)
-        static let helpPage = HelpPage(examples: [
-            "warren drill run confirms": "one drill on a throw-away cluster",
-            "warren drill run acks --uri amqp://localhost": "a drill that needs no crash, on that broker",
-        ])
+        static let helpPage = HelpPage(
+            examples: [
+                "warren drill run confirms": "one drill on a throw-away cluster",
+                "warren drill run acks --uri amqp://localhost": "a drill that needs no crash, on that broker",
+            ], addedOptions: ["--insecure"])
 
         /// The names are checked in `run` rather than during parsing. Otherwise the value of an unknown option would be
         /// reported as an unknown drill.

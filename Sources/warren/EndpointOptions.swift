@@ -20,10 +20,10 @@ struct EndpointOptions: ParsableArguments {
         "The management API of a RabbitMQ, LavinMQ or Warren: localhost, HOST:PORT or a URL. Give one for each node.",
         valueName: "address")
 
-    // Each help text fits on one line at 80 columns, so that `warren --help` fits in 40 lines.
+    // Each help text fits on one line at 80 columns, so that `warren --help` stays short.
     @Option(
         name: .customLong("connect"),
-        help: ArgumentHelp("Same as the address argument; one per node.", valueName: "address", visibility: .hidden))
+        help: ArgumentHelp("Same as the address argument; one per node.", valueName: "address"))
     var addresses: [String] = []
 
     @OptionGroup var contextOption: ContextOption
@@ -34,7 +34,7 @@ struct EndpointOptions: ParsableArguments {
 
     @OptionGroup var login: LoginOptions
 
-    @Flag(help: "Send the password over plain HTTP to another machine.")
+    @Flag(help: "Send the password to another machine without TLS.")
     var insecure = false
 
     @Option(help: ArgumentHelp("CA certificates to verify the broker with.", valueName: "file"), completion: .file())
@@ -43,7 +43,7 @@ struct EndpointOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Client certificate; requires --keyfile.", valueName: "file"), completion: .file())
     var certfile: String?
 
-    @Option(help: ArgumentHelp("The private key of --certfile.", valueName: "file", visibility: .hidden))
+    @Option(help: ArgumentHelp("The private key of --certfile.", valueName: "file"), completion: .file())
     var keyfile: String?
 
     @Option(

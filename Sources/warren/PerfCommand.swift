@@ -24,9 +24,10 @@ struct PerfCommand: AsyncParsableCommand, LoggingCommand {
             its own queues, and fails if the numbers of published and consumed messages differ. \
             Ctrl-c stops the test and deletes the queues.
             """)
-    static let helpPage = HelpPage(examples: [
-        "warren perf --uri amqp://localhost --persistent --confirms 100": "persistent messages with confirms"
-    ])
+    static let helpPage = HelpPage(
+        examples: [
+            "warren perf --uri amqp://localhost --persistent --confirms 100": "persistent messages with confirms"
+        ], addedOptions: ["--insecure"])
 
     @Option(
         name: .customLong("uri"),

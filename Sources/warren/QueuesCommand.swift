@@ -34,7 +34,7 @@ struct QueuesCommand: Subcommand {
                 console's Queues panel lists the fields. Dead-letter queues are found by their names, such as '*.dlq ready>0'.
                 """)
         static let helpPage = HelpPage(
-            examples: ["warren queues list localhost --filter 'billing*.dlq ready>0'": "billing's dead letters"],
+            examples: ["warren queues list localhost --filter '*.dlq ready>0'": "the queues with dead letters"],
             unusedOptions: [HelpPage.amqp, HelpPage.metrics])
 
         @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
@@ -84,7 +84,7 @@ struct QueuesCommand: Subcommand {
         )
         static let helpPage = HelpPage(
             examples: [
-                "warren queues declare localhost orders --type quorum --dead-letter-queue": "orders and orders.dlq"
+                "warren queues declare localhost jobs --type quorum --dead-letter-queue": "jobs and jobs.dlq"
             ], unusedOptions: [HelpPage.amqp, HelpPage.metrics])
 
         @Argument(help: ChangeOptions.wordsHelp) var words: [String] = []
@@ -165,7 +165,7 @@ struct QueuesCommand: Subcommand {
         static let helpPage = HelpPage(
             examples: [
                 "warren queues purge localhost orders --dry-run": "say what a purge would delete",
-                "warren queues purge --context test orders --unlock test --yes": "purge without a question",
+                "warren queues purge --context production orders --unlock production --yes": "purge without a question",
             ], unusedOptions: [HelpPage.metrics])
 
         @Argument(help: ChangeOptions.wordsHelp) var words: [String] = []

@@ -11,7 +11,7 @@ import WarrenManagementServer
 struct ServeCommand: AsyncParsableCommand, LoggingCommand {
     static let configuration = CommandConfiguration(
         commandName: "serve",
-        abstract: "Run only the broker. See its --help for options.",
+        abstract: "Run only the broker, without the console.",
         discussion: """
             It runs until SIGTERM or SIGINT. 'warren' and 'warren demo' take the same options for their brokers.
             Prints one line when it accepts connections: ready amqp=HOST:PORT http=HOST:PORT

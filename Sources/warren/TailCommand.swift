@@ -22,7 +22,7 @@ extension MessagesCommand {
         static let helpPage = HelpPage(
             examples: [
                 "warren messages tail localhost --exchange shop --key 'order.#' --for 30s": "watch the orders",
-                "warren messages tail localhost billing --count 1 | jq -r .body": "the next message for a queue",
+                "warren messages tail localhost orders --count 1 | jq -r .body": "the next message for a queue",
             ], unusedOptions: [HelpPage.metrics])
 
         /// How many messages the printer takes at a time.

@@ -6,25 +6,31 @@ import WarrenConfig
 struct WarrenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "warren",
+        abstract: "Warren is a terminal console for RabbitMQ, with a broker of its own.",
         usage: """
             warren demo                         a cluster with traffic, and a tour
-            warren localhost [--broker-log F]   the RabbitMQ on this machine
+            warren localhost                    the RabbitMQ on this machine
             warren mq.example:15671 --user ops  another machine, over HTTPS
             warren --context production         a broker that you have saved
-            warren [--data DIR]                 a broker of its own, kept in DIR
+            warren --data ./data                its own broker, kept in ./data
             """,
         version: Build.version,
-        subcommands: [
-            ConsoleCommand.self, DemoCommand.self, ServeCommand.self, QueuesCommand.self, SnapshotCommand.self,
-            WatchCommand.self,
-            ReplayCommand.self, DefinitionsCommand.self, MessagesCommand.self,
-            CheckCommand.self, AuditCommand.self, DrillCommand.self, PerfCommand.self,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Commands for your broker",
+                subcommands: [
+                    ConsoleCommand.self, CheckCommand.self, WatchCommand.self, QueuesCommand.self, MessagesCommand.self,
+                    DefinitionsCommand.self, AuditCommand.self, SnapshotCommand.self, ReplayCommand.self,
+                ]),
+            CommandGroup(
+                name: "Warren's own broker and its tests",
+                subcommands: [DemoCommand.self, ServeCommand.self, DrillCommand.self, PerfCommand.self]),
         ], defaultSubcommand: ConsoleCommand.self)
 
     @OptionGroup(title: "A remote broker") var remote: EndpointOptions
     @OptionGroup(visibility: .hidden) var broker: BrokerOptions
     @OptionGroup var display: DisplayOptions
-    @OptionGroup(visibility: .hidden) var logging: LogOptions
+    @OptionGroup var logging: LogOptions
 
     /// Rejects a mistyped subcommand at the start of the arguments. Otherwise the parser would report the options
     /// after it as unknown, instead of the typo.
