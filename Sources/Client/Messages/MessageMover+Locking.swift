@@ -65,5 +65,15 @@ private struct ConnectionLock: QueueLock {
         }
     }
 
+    func intercept(_ queue: String) async throws(EndpointError) -> any Interception {
+        do {
+            let consumer = InterceptingConsumer(on: try await connection.openChannel())
+            try await consumer.start(on: queue)
+            return consumer
+        } catch {
+            throw Self.endpointError(for: error)
+        }
+    }
+
     func release() async { await connection.close() }
 }

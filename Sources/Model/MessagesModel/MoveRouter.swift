@@ -241,13 +241,15 @@ package struct MoveRouter: Sendable {
     /// Routes a message to the temporary queue of a conversion. It first works out how the message would later return
     /// to its queue, and leaves it where it is if that is impossible, or would readdress it without the user's consent.
     private func placeInTemporaryQueue(_ address: Address, _ topology: VhostTopology) -> Decision {
-        guard let queue = plan.source else { return .stays(.unroutable) }
+        let temporaryExchange = ConversionNames(plan.order.from).temporary.name
+        // A message from an ``Interception`` has no queue left to stay in.
+        guard let queue = plan.source else { return place(address.keys[0], into: temporaryExchange, topology) }
         let returnDecision = place(address, in: queue, topology)
         guard case .goes(let wayBack) = returnDecision else { return returnDecision }
         let isReaddressed = wayBack.losesRetryRoute || wayBack.change == .key || wayBack.deadLetters != .none
         if isReaddressed, !acceptsLostRoutes { return .stays(.readdressing) }
         // A conversion uses the message's current address, which always has a routing key.
-        let decision = place(address.keys[0], into: ConversionNames(plan.order.from).temporary.name, topology)
+        let decision = place(address.keys[0], into: temporaryExchange, topology)
         guard case .goes(var placement) = decision else { return decision }
         // Check the permission that is needed to move the message back from the temporary queue. The permission for the
         // temporary exchange was checked before the move began.

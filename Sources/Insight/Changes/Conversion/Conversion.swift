@@ -60,6 +60,8 @@ package struct Conversion {
     private let lock: any QueueLock
     private let report: Report
     private var result: ConversionResult
+    /// Nil unless an ``Interception`` of the original queue is running.
+    private var rescue: Rescue?
 
     private var queue: QueueID { plan.names.queue }
     private var temporary: QueueID { plan.names.temporary }
@@ -113,7 +115,10 @@ package struct Conversion {
         }
         do throws(EndpointError) {
             try await declareTemporaryExchange()
-            if let rollbackReason = try await replaceQueue() {
+            let rollbackReason = try await replaceQueue()
+            // This waits until the new queue is declared, to keep the time without a queue short.
+            await rescueInterceptedMessages(isQueueDeleted: true)
+            if let rollbackReason {
                 result.outcome = .rolledBack(rollbackReason)
                 try await restoreOriginalQueue()
             }
@@ -121,6 +126,7 @@ package struct Conversion {
             try await waitForConsumersToLeave(temporary)
             try await transfer(from: temporary, to: queue)
         } catch {
+            await rescueInterceptedMessages(isQueueDeleted: true)
             result.outcome = .unfinished(error == .cancelled ? "it was stopped" : error.reason)
             return result
         }
@@ -439,10 +445,38 @@ package struct Conversion {
 
     /// Deletes the original queue if it is empty. The new queue's policy is set beforehand, so that the very next
     /// request can declare that queue. This keeps the time without a queue short.
-    private func deleteOriginalQueue() async throws(EndpointError) {
+    private mutating func deleteOriginalQueue() async throws(EndpointError) {
         try await requireEmpty(queue, of: plan.record.originalType)
         try await changePolicy()
-        try await deleteEmptyQueue(queue, of: plan.record.originalType)
+        if plan.record.originalType == .quorum {
+            try await deleteOriginalQuorumQueue()
+        } else {
+            try await deleteEmptyQueue(queue, of: plan.record.originalType)
+        }
+    }
+
+    /// A quorum queue does not support `if-empty`, and a client can publish to it by its name at any time. So a consumer
+    /// stays on it until it is deleted, and receives whatever arrives after the last count.
+    private mutating func deleteOriginalQuorumQueue() async throws(EndpointError) {
+        try await requireIdle(queue)
+        let interception = try await lock.intercept(queue.name)
+        rescue = Rescue(interception: interception, template: template, endpoint: endpoint, mover: mover)
+        do throws(EndpointError) {
+            try await endpoint.deleteQueue(vhost: queue.vhost, name: queue.name, ifEmpty: false, ifUnused: false)
+        } catch {
+            // The broker may have deleted it nevertheless, and a duplicate is better than a loss.
+            await rescueInterceptedMessages(isQueueDeleted: false)
+            throw error
+        }
+    }
+
+    /// Ends the interception, if there is one, and adds its messages to the temporary queue.
+    private mutating func rescueInterceptedMessages(isQueueDeleted: Bool) async {
+        guard let outcome = await rescue?.run(isQueueDeleted: isQueueDeleted) else { return }
+        rescue = nil
+        result.late += outcome.rescued
+        result.atRisk += outcome.atRisk
+        if !outcome.isComplete { result.mayHaveMissedMessages = true }
     }
 
     /// Deletes the temporary queue and exchange once the queue is empty.
@@ -472,7 +506,8 @@ package struct Conversion {
         guard ready == 0, consumers == 0 else { throw .conversion("\(id.name) is in use") }
     }
 
-    /// A quorum queue does not support `if-empty` and `if-unused`, so it is asked just before.
+    /// A quorum queue does not support `if-empty` and `if-unused`, so it is asked just before. That is enough for the
+    /// temporary queue, which has no bindings left and whose name no publisher uses.
     private func deleteEmptyQueue(_ id: QueueID, of type: QueueType?) async throws(EndpointError) {
         let brokerChecks = type != .quorum
         if !brokerChecks { try await requireIdle(id) }

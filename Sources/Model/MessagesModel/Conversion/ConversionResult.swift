@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// How a conversion has ended. No message is lost in any case, unless ``atRisk`` says so.
+/// How a conversion has ended. No message is lost in any case, unless ``caveats`` says so.
 package struct ConversionResult: Hashable, Sendable {
     /// The state in which the conversion has left the queue. An associated string says why it was not converted.
     package enum Outcome: Hashable, Sendable {
@@ -26,6 +26,8 @@ package struct ConversionResult: Hashable, Sendable {
     package var late = 0
     /// The messages that a failed move of this run may have left in both queues.
     package var unsure = 0
+    /// Whether the ``Interception`` broke off, so that it is not known what reached the old queue at the last moment.
+    package var mayHaveMissedMessages = false
     /// Whether an earlier run was interrupted.
     package var wasResumed = false
     package var moveCaveats = MoveCaveats()
@@ -49,14 +51,15 @@ package struct ConversionResult: Hashable, Sendable {
         }
     }
 
-    /// Whether this run has not converted the queue, or may have duplicated messages.
-    package var hasFailed: Bool { problem != nil || late > 0 || unsure > 0 }
+    /// Whether this run has not converted the queue, or may have duplicated or lost messages.
+    package var hasFailed: Bool { problem != nil || late > 0 || unsure > 0 || mayHaveMissedMessages }
 
     /// Warnings for the user about messages that may have been duplicated, reordered, changed or dropped.
     package var caveats: [String] {
         [
             late > 0 ? "\(late.counting("message")) arrived meanwhile and may be duplicated or out of order" : nil,
             unsure > 0 ? "up to \(unsure.grouped) may be duplicated" : nil,
+            mayHaveMissedMessages ? "messages that arrived just before the old queue was deleted may be lost" : nil,
             wasResumed ? "\(Self.duplicates), and those published since the first one may be out of order" : nil,
         ].compactMap { $0 } + moveCaveats.clauses + atRisk.map(\.clause)
     }

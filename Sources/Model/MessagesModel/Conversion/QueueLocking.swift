@@ -11,5 +11,14 @@ package protocol QueueLocking: PermissionChecking {
 package protocol QueueLock: Sendable {
     /// The current counts of a queue in the lock's vhost. The management API's counts would be several seconds old.
     func count(_ queue: String) async throws(EndpointError) -> (ready: Int, consumers: Int)
+    /// Starts a consumer on a queue in the lock's vhost that is about to be deleted.
+    func intercept(_ queue: String) async throws(EndpointError) -> any Interception
     func release() async
+}
+
+/// A consumer that receives the messages which reach a queue just before its deletion. It acknowledges none.
+package protocol Interception: Sendable {
+    /// Ends the consumer, and returns what it has received. If the queue still exists, it gets these messages back.
+    /// `isComplete` is false if further messages may have been on their way.
+    func end(isQueueDeleted: Bool) async -> (messages: [ReadMessage], isComplete: Bool)
 }
