@@ -1,4 +1,5 @@
 import WarrenAMQPClient
+import WarrenChanges
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenDrills
@@ -10,6 +11,14 @@ import WarrenPanelKit
 import WarrenRemote
 
 extension RemoteTarget {
+    /// How the broker is diagnosed: as its context wants, and knowing what Warren itself has moved.
+    var diagnosisOptions: DiagnosisOptions {
+        var options = configuredDiagnosis
+        let acknowledgements = OwnAcknowledgements(in: .standard, at: endpoints.map(\.address))
+        options.ownAcknowledgements = { acknowledgements.read() }
+        return options
+    }
+
     /// Sets this broker up for the console: its settings, and the means to move messages, probe and run drills. Options
     /// in `display` override those of the context.
     func broker(_ display: DisplayOptions) throws -> ConsoleBroker {

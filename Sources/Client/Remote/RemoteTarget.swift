@@ -185,7 +185,7 @@ package struct RemoteTarget: Sendable {
     package var name: String { context?.name ?? endpoints.map(\.address).min() ?? "" }
 
     /// How its context wants the broker to be diagnosed.
-    package var diagnosisOptions: DiagnosisOptions {
+    package var configuredDiagnosis: DiagnosisOptions {
         var options = DiagnosisOptions()
         options.patience = context?.patience ?? options.patience
         options.maxWaits = context?.maxWaits ?? []

@@ -43,6 +43,23 @@ struct WordsTests {
         #expect(watch.verdict.notes.map(\.problem.cause.summary) == ["no consumer: 80 ready"])
     }
 
+    @Test("a later run takes the acknowledgements of Warren's moves for no consumer's", arguments: [8, 20, 28])
+    func earlierMoves(acked: Int) throws {
+        var watch = Watch()
+        watch.intervene(.acknowledged(QueueID(vhost: "/", name: "jobs"), counts: [8, 20]))
+        try watch.pass(360) { $0.queue("jobs", ready: 80, acked: acked) }
+        #expect(watch.raised.isEmpty)
+        #expect(watch.verdict.notes.map(\.problem.cause.summary) == ["no consumer: 80 ready"])
+    }
+
+    @Test("acknowledgements that Warren's moves do not explain are still a consumer's", arguments: [5, 29])
+    func consumerBesideMoves(acked: Int) throws {
+        var watch = Watch()
+        watch.intervene(.acknowledged(QueueID(vhost: "/", name: "jobs"), counts: [8, 20]))
+        try watch.pass(360) { $0.queue("jobs", ready: 80, acked: acked) }
+        #expect(watch.summary.hasPrefix("its consumers have been gone"))
+    }
+
     @Test("a small unroutable loss that shows in its exchange only now and then stays one problem")
     func steadyTrickle() throws {
         var identities: Set<Problem.Key> = []

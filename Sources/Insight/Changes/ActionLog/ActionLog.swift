@@ -64,7 +64,7 @@ package struct ActionLog: Sendable {
     }
 
     /// Reads only the last ``readBytes`` of the log. Any interrupted move before that is assumed to have been reported.
-    private func readNewestLines() throws -> Data {
+    func readNewestLines() throws -> Data {
         let handle = try FileHandle(forReadingFrom: file)
         defer { try? handle.close() }
         let size = try handle.seekToEnd()

@@ -21,14 +21,16 @@ extension ActionRecord {
             if !result.atRisk.isEmpty { atRisk = result.atRisk.map(\.clause) }
             switch result {
             case .removed(let count), .returned(let count, _, _): self.count = count
-            case .moved(let tally, _):
+            case .moved(let tally, let order):
                 count = tally.moved
+                if !order.keeps, !order.isRestore { acknowledged = tally.moved }
                 error = tally.problem
             case .confirmed(let tally):
                 count = tally.published
                 error = tally.isComplete ? nil : tally.summary
             case .converted(let conversion):
                 count = conversion.moved
+                acknowledged = conversion.moved
                 error = conversion.problem
             case .purgedAbout(let count): estimatedCount = count
             case .accepted, .unchanged, .declared, .compared, .published: break

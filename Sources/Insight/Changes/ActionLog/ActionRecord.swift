@@ -34,6 +34,8 @@ package struct ActionRecord: Codable, Hashable, Sendable {
     package var outcome: Outcome
     /// How many messages were removed, read or moved, if the broker reported it.
     package var count: Int?
+    /// How many messages Warren has acknowledged in the queue. The broker counts them as those of any consumer.
+    package var acknowledged: Int?
     /// How many messages the statistics showed just before a purge whose true ``count`` is not known.
     package var estimatedCount: Int?
     /// Why the change failed or did not finish; nil if there was no error.

@@ -83,7 +83,7 @@ struct BacklogWatch: Sendable, Codable {
     mutating func record(_ intervention: Intervention, at now: Seconds) {
         switch intervention {
         case .deletedQueue(let id), .purgedQueue(let id): ownRemovals[id] = now
-        case .closedConnection: break
+        case .closedConnection, .acknowledged: break
         }
     }
 

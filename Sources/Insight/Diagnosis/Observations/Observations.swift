@@ -46,6 +46,8 @@ struct Observations: Sendable {
     /// When each stopped vhost was first listed as stopped.
     private(set) var vhostStops: [ExactName: Seconds] = [:]
     private(set) var queues = QueueTable()
+    /// See ``Intervention/acknowledged(_:counts:)``.
+    private(set) var ownAcknowledgements: [QueueID: [Int]] = [:]
     private(set) var backlogs: [QueueID: Backlog] = [:]
     private(set) var exchanges: [ObjectID: Tracked<ExchangeInfo>] = [:]
     private(set) var bindings = BindingTable()
@@ -139,6 +141,7 @@ struct Observations: Sendable {
             resources[name]?.logAskedAt = now
         case .overdue(let sources): overdue = sources
         case .rationed(let intervals): rationed = intervals
+        case .intervention(.acknowledged(let id, let counts)): ownAcknowledgements[id] = counts
         case .intervention: break
         case .refusals(let logged): refusals = logged
         case .detailFailed(let reason): detailFailure = (reason, now)

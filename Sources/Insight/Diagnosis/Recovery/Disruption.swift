@@ -55,4 +55,7 @@ package enum Intervention: Hashable, Sendable, Codable {
     case purgedQueue(QueueID)
     /// The value is the broker's name of the connection.
     case closedConnection(String)
+    /// How many messages each of Warren's moves has acknowledged in a queue, the oldest move first. It replaces the
+    /// earlier counts of that queue.
+    case acknowledged(QueueID, counts: [Int])
 }

@@ -236,7 +236,7 @@ struct RecoveryWatch: Sendable {
     mutating func record(_ intervention: Intervention, _ observed: Observations, at now: Seconds) {
         let began = readAt[.queues] ?? now
         switch intervention {
-        case .purgedQueue: break
+        case .purgedQueue, .acknowledged: break
         case .deletedQueue(let id):
             memory.queues[id]?.disrupt(by: Disruption(event: .deletion, began: began, ended: now))
         case .closedConnection(let name):

@@ -21,10 +21,14 @@ package final class PollingClient: Sendable {
     /// An endpoint that the console can read and change.
     package typealias Endpoint = any Inspecting & Administering
 
+    /// It is well below the time after which a queue counts as standing still.
+    private static let ownAcknowledgementsInterval: Duration = .seconds(10)
+
     private let endpoints: [Endpoint]
     private let publish: @Sendable (MonitorState) -> Void
     private let initialCore: MonitorCore
     private let recall: (@Sendable () -> Knowledge?)?
+    private let ownAcknowledgements: (@Sendable () -> [QueueID: [Int]])?
     private let followLog: (@Sendable (@Sendable (Refusals) -> Void) async -> Void)?
     private let events: AsyncStream<MonitorCore.Event>
     private let inbox: AsyncStream<MonitorCore.Event>.Continuation
@@ -63,6 +67,7 @@ package final class PollingClient: Sendable {
         self.endpoints = endpoints
         self.publish = publish
         recall = diagnosis?.recall
+        ownAcknowledgements = diagnosis?.ownAcknowledgements
         followLog = diagnosis?.followLog
         timelineReaders = endpoints.map { _ in TimelineReader(isReadOnly: isReadOnly) }
         initialCore = MonitorCore(
@@ -115,6 +120,11 @@ package final class PollingClient: Sendable {
             if let knowledge = recall?() { core.restore(knowledge) }
             var timer: (time: Duration, task: Task<Void, Never>)?
             inbox.yield(.started)
+            if ownAcknowledgements != nil {
+                // The first reading is not left to the task, because it must precede the broker's first answer.
+                let known = reportOwnAcknowledgements(differingFrom: [:])
+                group.addTask { await self.followOwnAcknowledgements(after: known) }
+            }
             if let followLog { group.addTask { [inbox] in await followLog { inbox.yield(.logged($0)) } } }
             for await event in events {
                 // Skip a focus that has been superseded, because filtering all queues may take longer than typing the
@@ -149,6 +159,22 @@ package final class PollingClient: Sendable {
             timer?.task.cancel()
             group.cancelAll()
         }
+    }
+
+    private func followOwnAcknowledgements(after first: [QueueID: [Int]]) async {
+        var known = first
+        while (try? await Task.sleep(for: Self.ownAcknowledgementsInterval)) != nil {
+            known = reportOwnAcknowledgements(differingFrom: known)
+        }
+    }
+
+    /// Tells the diagnosis the counts that have changed, and returns all of them.
+    private func reportOwnAcknowledgements(differingFrom known: [QueueID: [Int]]) -> [QueueID: [Int]] {
+        let current = ownAcknowledgements?() ?? [:]
+        for (id, counts) in current where counts != known[id] {
+            inbox.yield(.command(.intervened(.acknowledged(id, counts: counts))))
+        }
+        return current
     }
 
     private func wakeTask(at time: Duration) -> Task<Void, Never> {

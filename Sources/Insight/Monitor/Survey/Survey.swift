@@ -17,6 +17,9 @@ package struct DiagnosisOptions: Sendable {
     package var findsQueueUses = false
     /// Reads what the last run knew. It is called once, on the polling task, before the first request.
     package var recall: @Sendable () -> Knowledge? = { nil }
+    /// Reads how many messages each of Warren's moves has acknowledged in each queue, also in other processes. It is
+    /// called before the first request, and then from time to time.
+    package var ownAcknowledgements: (@Sendable () -> [QueueID: [Int]])?
     /// Follows the broker's log until its task is cancelled, and reports each change; nil without a log.
     package var followLog: (@Sendable (_ report: @Sendable (Refusals) -> Void) async -> Void)?
     /// Called with every step of the diagnosis, so that the steps can be recorded.
