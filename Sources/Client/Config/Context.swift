@@ -70,7 +70,10 @@ package struct Context: Hashable, Sendable {
 
     /// The command that turns a message's body into text. It runs without a shell.
     package var decodeCommand: UserCommand? {
-        decodeWords.isEmpty ? nil : withoutSecrets(UserCommand(words: decodeWords, limit: Self.decodeLimit))
+        guard !decodeWords.isEmpty else { return nil }
+        var command = UserCommand(words: decodeWords, limit: Self.decodeLimit)
+        command.explainsFailure = true
+        return withoutSecrets(command)
     }
 
     /// The commands that keep printing the logs of the nodes.

@@ -13,7 +13,7 @@ import WarrenFiles
 ///
 /// The command inherits no open file besides its three streams, and no blocked or ignored signal.
 package struct UserCommand: Sendable {
-    /// Why a command has failed. Never contains its output.
+    /// Why a command has failed. Never contains its standard output.
     package struct Failure: Error, Hashable {
         package let reason: String
     }
@@ -33,6 +33,13 @@ package struct UserCommand: Sendable {
     /// Whether a command without a terminal writes to this program's standard error. Otherwise its errors are
     /// discarded.
     var showsErrors = false
+    /// Whether a ``Failure`` names a program that cannot be started, and quotes the last line of the standard error.
+    /// Leave it off for a command that may print a secret.
+    var explainsFailure = false
+
+    private typealias Ending = (status: TerminationStatus, output: [UInt8], errors: [UInt8])
+
+    private static let maxQuotedCharacters = 200
 
     /// The process IDs of the running commands that have no terminal. Each is the leader of its own process group.
     private static let detached = Mutex<Set<Int32>>([])
@@ -84,14 +91,30 @@ package struct UserCommand: Sendable {
         timer.cancel()
         if execution.isCancelled { throw Failure(reason: "it did not finish within \(limitText)") }
         switch result {
-        case .success((.exited(0), let output)): return output
-        // A shell exits with 127 if it cannot find the command (POSIX, Shell Command Language §2.8.2).
-        case .success((.exited(127), _)): throw Failure(reason: "ended with status 127 (command not found)")
-        case .success((.exited(let code), _)): throw Failure(reason: "ended with status \(code)")
-        // Report a signal as shells do, as 128 plus its number.
-        case .success((.signaled(let number), _)): throw Failure(reason: "ended with status \(128 + number)")
-        case .failure(let error): throw Failure(reason: Self.reason(of: error))
+        case .success(let ending):
+            if case .exited(0) = ending.status { return ending.output }
+            throw Failure(reason: Self.reason(of: ending.status) + Self.quotation(of: ending.errors))
+        case .failure(let error):
+            let subject = explainsFailure ? "\(words.first ?? ""): " : ""
+            throw Failure(reason: subject + Self.reason(of: error))
         }
+    }
+
+    private static func reason(of status: TerminationStatus) -> String {
+        switch status {
+        // A shell exits with 127 if it cannot find the command (POSIX, Shell Command Language §2.8.2).
+        case .exited(127): "ended with status 127 (command not found)"
+        case .exited(let code): "ended with status \(code)"
+        // Report a signal as shells do, as 128 plus its number.
+        case .signaled(let number): "ended with status \(128 + number)"
+        }
+    }
+
+    /// The last line of a standard error, after a colon; empty if there is none.
+    private static func quotation(of errors: [UInt8]) -> String {
+        let lines = String(decoding: errors, as: UTF8.self).split(whereSeparator: \.isNewline)
+        guard let lastLine = lines.last else { return "" }
+        return ": " + String(lastLine.prefix(maxQuotedCharacters)).withoutControls
     }
 
     /// The time limit as text, such as "1.0s", "30s" or "2m".
@@ -111,16 +134,17 @@ package struct UserCommand: Sendable {
         return "cannot be run: \(cause?.description ?? error.description)"
     }
 
-    /// Chooses the command's standard input, output and error, then runs it and returns its exit status and output.
-    private func execute() async throws -> (TerminationStatus, [UInt8]) {
+    /// Chooses the command's standard input, output and error, and runs it.
+    private func execute() async throws -> Ending {
         // If the command exits without reading its input, writing that input raises SIGPIPE, which would kill Warren.
         if !input.isEmpty { signal(SIGPIPE, SIG_IGN) }
         let source: any InputProtocol = hasTerminal ? FileDescriptorInput.currentStandardInput : Input(bytes: input)
         let uncapturedOutput: any OutputProtocol =
             hasTerminal ? FileDescriptorOutput.currentStandardOutput : DiscardedOutput.discarded
         let output = isOutputKept ? BytesOutput.bytes(limit: TextFile.defaultMaxBytes) : uncapturedOutput
-        let errors: any ErrorOutputProtocol =
+        var errors: any ErrorOutputProtocol =
             hasTerminal || showsErrors ? FileDescriptorOutput.currentStandardError : DiscardedOutput.discarded
+        if explainsFailure { errors = BytesOutput.bytes(limit: TextFile.defaultMaxBytes) }
         return try await execute(source, output, errors)
     }
 
@@ -128,7 +152,7 @@ package struct UserCommand: Sendable {
     /// that ``killDetached()`` can find it.
     private func execute(
         _ input: some InputProtocol, _ output: some OutputProtocol, _ errors: some ErrorOutputProtocol
-    ) async throws -> (TerminationStatus, [UInt8]) {
+    ) async throws -> Ending {
         var leader: Int32?
         defer { if let leader { Self.detached.withLock { _ = $0.remove(leader) } } }
         let result = try await Subprocess.run(configuration, input: input, output: output, error: errors) { execution in
@@ -136,7 +160,9 @@ package struct UserCommand: Sendable {
             leader = execution.processIdentifier.value
             Self.detached.withLock { _ = $0.insert(execution.processIdentifier.value) }
         }
-        return (result.terminationStatus, result.standardOutput as? [UInt8] ?? [])
+        let outputBytes = result.standardOutput as? [UInt8] ?? []
+        let errorBytes = result.standardError as? [UInt8] ?? []
+        return (result.terminationStatus, outputBytes, errorBytes)
     }
 
     /// The program, arguments and environment to launch. Cancelling the run kills the command at once, together with

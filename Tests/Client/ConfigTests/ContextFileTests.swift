@@ -21,6 +21,19 @@ func metricsOfAContext() throws {
     #expect(throws: FileError.self) { try metrics("http://ops:secret@a") }
 }
 
+@Test(
+    "the failure of a decoder names a missing program, and quotes the last line of its standard error",
+    arguments: [
+        ("[no-such-decoder]", "no-such-decoder: cannot be run: No such file or directory"),
+        ("[sh, -c, 'echo first >&2; echo bad input >&2; exit 3']", "ended with status 3: bad input"),
+    ])
+func failureOfADecoder(words: String, reason: String) async throws {
+    let file = try parse("contexts: {mq: {url: https://mq, decode_command: \(words)}}")
+    var command = try #require(file.contexts.first?.decodeCommand)
+    command.limit = .seconds(90)
+    await #expect(throws: UserCommand.Failure(reason: reason)) { [command] in try await command.run() }
+}
+
 @Test("a login for the metrics requires their addresses, a user and one password, which is hidden from commands")
 func metricsLogin() throws {
     func context(_ fields: String) throws -> Context? {
