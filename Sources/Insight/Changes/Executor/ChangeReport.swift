@@ -28,6 +28,7 @@ extension ChangeOrder {
     fileprivate func words(for result: OrderResult) -> String {
         switch result {
         case .accepted: "accepted"
+        case .unchanged where request is QueueEdit: "nothing was changed, because it already has these settings"
         case .unchanged: "it already exists with these settings"
         case .declared(let arguments): "accepted; applications must declare it with \(arguments)"
         case .removed(let count): "\(count.counting("message")) deleted"
