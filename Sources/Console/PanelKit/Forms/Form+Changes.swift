@@ -77,7 +77,7 @@ extension Form {
 
 extension Form.Field {
     /// The field for the vhost of a new object. It suggests `name`, and completes the names of the known vhosts.
-    package static func vhost(_ name: String) -> Self { suggestion(.vhost, name).completing(.vhosts) }
+    package static func vhost(_ name: String) -> Self { text(.vhost, name).completing(.vhosts) }
 }
 
 extension Form.Names {

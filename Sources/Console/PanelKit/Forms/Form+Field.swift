@@ -23,8 +23,6 @@ extension Form {
         package private(set) var names: Names?
         /// Whether the screen shows stars instead of its text.
         package private(set) var isSecret = false
-        /// Whether the first character typed replaces the text.
-        private var isSuggestion = false
         /// The text that the user had typed before a completion replaced it; nil once the user edits the text again.
         private var textBeforeCompletion: String?
         /// Earlier entries that ctrl-p recalls, in the order in which it recalls them.
@@ -38,16 +36,13 @@ extension Form {
         /// An empty text field, which stands in for a field that the form does not have.
         package init(missing key: FieldKey) { self = .text(key) }
 
+        /// A text that the user can accept, edit or type over.
         package static func text(_ key: FieldKey, _ text: String = "") -> Field {
-            Field(key, .text(TextField(text: text, maximumLength: maxText)))
+            Field(key, .text(TextField(text: text, maximumLength: maxText).selected))
         }
 
-        /// A suggested text that the user can accept or type over.
-        package static func suggestion(_ key: FieldKey, _ text: String) -> Field {
-            var field = Field.text(key, text)
-            field.isSuggestion = true
-            return field
-        }
+        /// Whether the field still has its first text, which typing replaces.
+        var isSelected: Bool { if case .text(let field) = value { field.isSelected } else { false } }
 
         /// A text of several lines. ctrl-p cycles through the `earlier` texts.
         package static func lines(_ key: FieldKey, earlier: [String]) -> Field {
@@ -147,7 +142,6 @@ extension Form {
             switch value {
             case .text where key == .control("p") && !earlier.isEmpty: recallEarlierText()
             case .text(var field):
-                if case .character = key, isSuggestion { field = TextField(maximumLength: Self.maxText) }
                 field.handle(key)
                 storeEdit(field)
             case .choice(let choices, let index):
@@ -172,29 +166,33 @@ extension Form {
             value = .text(TextField(text: earlier.removeFirst(), maximumLength: Self.maxText, takesLines: true))
         }
 
-        /// Inserts pasted text at the cursor, or in place of a suggested text. A choice or a flag ignores it.
+        /// Inserts pasted text at the cursor, or in place of a selected text. A choice or a flag ignores it.
         package mutating func paste(_ text: String) {
             guard case .text(var field) = value else { return }
-            if isSuggestion { field = TextField(maximumLength: Self.maxText) }
             field.insert(text)
             storeEdit(field)
         }
 
-        /// Stores a text that the user has edited. It is then neither a suggestion nor a completion.
+        /// Stores a text that the user has edited. It is then no longer a completion.
         private mutating func storeEdit(_ field: TextField) {
             value = .text(field)
-            isSuggestion = false
             textBeforeCompletion = nil
         }
 
         // MARK: Completion
 
+        private var holdsSeveralNames: Bool { names?.areWords == true }
+
+        /// What completion starts from. A selected name does not count, because the user did not type it.
+        private var textToComplete: String {
+            if let textBeforeCompletion { return textBeforeCompletion }
+            return isSelected && !holdsSeveralNames ? "" : text
+        }
+
         /// The typed text, split into the part that completion leaves unchanged and the partial name to complete.
         private var typed: (unchangedPrefix: String, partialName: String) {
-            let text = textBeforeCompletion ?? text
-            let holdsSeveralNames = names?.areWords == true
-            // A suggested text does not narrow down the completions, because the user did not type it.
-            guard holdsSeveralNames else { return (unchangedPrefix: "", partialName: isSuggestion ? "" : text) }
+            let text = textToComplete
+            guard holdsSeveralNames else { return (unchangedPrefix: "", partialName: text) }
             let lastWord = text.split(separator: " ", omittingEmptySubsequences: false).last ?? ""
             return (unchangedPrefix: String(text.dropLast(lastWord.count)), partialName: String(lastWord))
         }
@@ -225,7 +223,7 @@ extension Form {
             let texts = completions.map { typed.unchangedPrefix + $0 }
             let nextIndex = texts.firstIndex(of: text).map { ($0 + 1) % texts.count } ?? 0
             // Remember what the user typed, so that the next key press offers the same completions.
-            if textBeforeCompletion == nil { textBeforeCompletion = isSuggestion ? "" : text }
+            textBeforeCompletion = textToComplete
             value = .text(TextField(text: texts[nextIndex], maximumLength: Self.maxText))
         }
     }

@@ -23,7 +23,8 @@ extension Form {
             default: focused?.names == nil ? [] : [("→", "complete")]
             }
         let enterLabel = focus == cancel ? "cancel" : verb
-        return [("esc", "cancel"), ("tab", "next"), ("enter", enterLabel)] + editHints
+        let selectionHints: [KeyHint] = focused?.isSelected == true ? [("end", "keep and edit")] : []
+        return [("esc", "cancel"), ("tab", "next"), ("enter", enterLabel)] + editHints + selectionHints
     }
 
     /// The form's lines for a dialog of the given width. The fields come first, so that they stay in place while the

@@ -7,6 +7,8 @@ package struct TextField: Hashable, Sendable {
     package var maximumLength: Int
     /// Whether line ends and tabs are kept.
     package let takesLines: Bool
+    /// Whether typing or pasting replaces the whole text. A space and the editing keys keep it, and end the selection.
+    package private(set) var isSelected = false
     private var characters: [Character]
 
     /// A field with a text and the cursor at its end.
@@ -16,6 +18,13 @@ package struct TextField: Hashable, Sendable {
         characters = []
         cursor = 0
         insert(text)
+    }
+
+    /// The same field with its whole text selected.
+    package var selected: TextField {
+        var field = self
+        field.isSelected = !characters.isEmpty
+        return field
     }
 
     /// The same field with a star for each character, to show a password.
@@ -28,6 +37,8 @@ package struct TextField: Hashable, Sendable {
     /// Inserts typed or pasted text at the cursor. Control characters are dropped, except for newlines and tabs if the
     /// field ``takesLines``.
     package mutating func insert(_ text: String) {
+        if isSelected, !text.hasPrefix(" ") { remove(characters.indices) }
+        isSelected = false
         let remainingCapacity = max(maximumLength - characters.count, 0)
         var newCharacters: [Character] = []
         for character in text where newCharacters.count < remainingCapacity {
@@ -62,6 +73,7 @@ package struct TextField: Hashable, Sendable {
         case .control("w"): remove(wordStart..<cursor)
         default: return false
         }
+        isSelected = false
         return true
     }
 
@@ -105,7 +117,9 @@ package struct TextField: Hashable, Sendable {
             firstVisible += 1
         }
         frame.fill(Rect(column: column, row: row, columns: width, rows: 1), style: style)
-        frame.put(letters[firstVisible...].joined(), column: column, row: row, style: style, width: width)
+        var textStyle = style
+        if isSelected, hasFocus { textStyle.attributes.formSymmetricDifference(.reverse) }
+        frame.put(letters[firstVisible...].joined(), column: column, row: row, style: textStyle, width: width)
         if hasFocus { frame.cursor = Frame.Cursor(column: Rect.clamped(column) + widthBeforeCursor, row: row) }
     }
 

@@ -124,3 +124,20 @@ func takenPolicyName() throws {
     state.enter(text: "max-length=77")
     #expect(state.form?.problem == Form.Problem(.name, "this policy already exists; select it to edit it"))
 }
+
+@Test(
+    "typing replaces a field's first text, and a space or an editing key keeps it",
+    arguments: [
+        (["x"], "x"), ([" ", "x"], "max-length=100000 message-ttl=60000 x"),
+        ([.end, "0"], "max-length=100000 message-ttl=600000"),
+        ([.backspace, "1"], "max-length=100000 message-ttl=60001"),
+    ] as [([Key], String)])
+func prefilledField(keys: [Key], text: String) throws {
+    var state = try console(.policies) { $0.policies.value = [orders] }
+    _ = state.press(["e"])
+    for _ in 0..<5 where state.form?.focused?.text.hasPrefix("max-length") == false { _ = state.press([.tab]) }
+    #expect(state.lines[23].contains("end keep and edit"))
+    _ = state.press(keys)
+    #expect(state.form?.focused?.text == text)
+    #expect(!state.lines[23].contains("end keep and edit"))
+}

@@ -120,7 +120,7 @@ extension Form {
             "Export definitions", verb: "Export",
             warning: "The file holds password hashes and any passwords in URIs.",
             fields: [
-                .suggestion(.file, "definitions.json").hint("a new file; existing files are kept"), vhostField(state),
+                .text(.file, "definitions.json").hint("a new file; existing files are kept"), vhostField(state),
             ],
             at: state.now
         ) { fields throws(Problem) in
@@ -130,7 +130,7 @@ extension Form {
     }
 
     fileprivate static func compareWithFile(_ state: any PanelContext) -> Form {
-        let file = Field.suggestion(.file, "definitions.json").hint("JSON, as RabbitMQ, LavinMQ or Warren exports it")
+        let file = Field.text(.file, "definitions.json").hint("JSON, as RabbitMQ, LavinMQ or Warren exports it")
         return Form(
             "Compare with a file", verb: "Compare", fields: [file, vhostField(state), passwords, stripMirroring],
             at: state.now

@@ -72,7 +72,7 @@ extension Form {
             + (lacksPlugins ? [] : pluginComponents)
         return [
             .text(.name),
-            .suggestion(.component, ListedParameter.global).completing(.fixed(components))
+            .text(.component, ListedParameter.global).completing(.fixed(components))
                 .hint("use 'global' for a broker-wide parameter (no vhost)"),
             .vhost(state.pageRequest.vhost ?? "/"),
         ]

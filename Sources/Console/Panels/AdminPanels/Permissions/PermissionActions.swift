@@ -181,7 +181,6 @@ extension Form {
 
     /// A field for one regular expression. It holds the current expression, or suggests `.*` if there is none.
     private static func expression(_ key: FieldKey, _ currentExpression: String?, _ meaning: String) -> Field {
-        let field: Field = currentExpression.map { Field.text(key, $0) } ?? .suggestion(key, ".*")
-        return field.hint("\(meaning): \(expressionHint)")
+        Field.text(key, currentExpression ?? ".*").hint("\(meaning): \(expressionHint)")
     }
 }

@@ -126,7 +126,7 @@ extension Form {
                 exchange.name.isEmpty
                     ? .text(.routingKey, key).completing(.queues(in: exchange.vhost)) : .text(.routingKey, key),
                 .lines(.body, earlier: bodies), .flag(.persistent, true),
-                .suggestion(.contentType, "text/plain").completing(.fixed(["application/json", "text/plain"])),
+                .text(.contentType, "text/plain").completing(.fixed(["application/json", "text/plain"])),
                 .text(.headers).hint("name=value pairs, separated by spaces"),
                 .text(.replyTo).completing(.queues(in: exchange.vhost)).hint("the queue for the reply to a request"),
                 .text(.correlationID).hint("a text that the reply will repeat"),

@@ -233,7 +233,7 @@ extension Form {
     {
         let maxCount = HoldStatus.maxMessages
         let maxMebibytes = HoldStatus.maxBytes >> 20
-        let countField = Field.suggestion(.maxCount, "\(hasConsumers ? suggestedCountWithConsumers : maxCount)")
+        let countField = Field.text(.maxCount, "\(hasConsumers ? suggestedCountWithConsumers : maxCount)")
             .hint("Up to \(maxCount.grouped) messages, and \(maxMebibytes) MiB.")
         return Form(
             "Browse the messages of \(queue.name)", verb: "Browse", fields: [countField] + safetyField(copies), at: now

@@ -21,7 +21,7 @@ extension Form {
         Form(
             "Move messages of \(queue.name)", verb: "Start",
             fields: targetFields(in: queue.vhost, sendsBack: sendsBack) + [
-                .suggestion(.count, "all"), .text(.selection), .choice(.mode, MoveMode.allCases),
+                .text(.count, "all"), .text(.selection), .choice(.mode, MoveMode.allCases),
             ] + safetyField(copies) + [rateField], at: now
         ) { fields throws(Problem) in
             let isCopy = fields[.mode].chosen(MoveMode.self) != .move
@@ -87,7 +87,7 @@ extension Form {
         return Form(
             "Save messages of \(choice.from.name)", verb: "Save",
             fields: [
-                .suggestion(.file, name).hint("'warren messages restore FILE QUEUE' publishes them again."),
+                .text(.file, name).hint("'warren messages restore FILE QUEUE' publishes them again."),
                 .choice(.afterSaving, choice.holder == nil ? [.keep] : AfterSaving.allCases)
                     .hint("A message is removed only after it is written to disk."),
             ], at: now

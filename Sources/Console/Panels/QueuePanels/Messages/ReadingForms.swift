@@ -10,7 +10,7 @@ extension Form {
     /// Asks how to tail an exchange or a queue; the fields start with the values of `order`.
     static func tail(_ order: TailOrder, at now: Duration) -> Form {
         let rates = "\(TailOrder.rates.lowerBound) to \(TailOrder.rates.upperBound)"
-        let rateField = Field.suggestion(.rate, "\(order.rate ?? TailOrder.defaultRate)")
+        let rateField = Field.text(.rate, "\(order.rate ?? TailOrder.defaultRate)")
             .hint("At most this many, \(rates). The others are skipped.")
         let exchangeFields: [Field] = [
             .text(.routingKey, order.key).hint(
@@ -40,7 +40,7 @@ extension Form {
 
     /// Asks where to begin to read a stream.
     package static func read(_ stream: QueueID, utcOffset: Duration, at now: Duration) -> Form {
-        let from = Field.suggestion(.start, "first").completing(.fixed(["first", "last", "next"]))
+        let from = Field.text(.start, "first").completing(.fixed(["first", "last", "next"]))
             .hint("\(StreamStart.forms.capitalizedFirst). Browsing does not remove messages.")
         return .withNextStep("Browse the stream \(stream.name)", verb: "Browse", fields: [from], at: now) {
             fields throws(Problem) in

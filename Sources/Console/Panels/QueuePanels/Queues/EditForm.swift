@@ -42,7 +42,7 @@ private struct EditForm: Sendable {
 
     private func fields(for setting: QueueSetting) -> [Form.Field] {
         let isShownAsQueue = setting.isOfDeadLetters && deadLetterQueue != nil
-        let field = Form.Field.suggestion(setting.key, isShownAsQueue ? "" : queue.text(of: setting)).hint(setting.hint)
+        let field = Form.Field.text(setting.key, isShownAsQueue ? "" : queue.text(of: setting)).hint(setting.hint)
         let vhost = queue.queue.vhost
         switch setting {
         case .overflow:
@@ -51,7 +51,7 @@ private struct EditForm: Sendable {
             let choice = Form.Field.choice(setting.key, modes).hint(setting.hint)
             return [choice.following { queue.defaultOverflow(given: texts(in: $0)) }]
         case .deadLetterExchange:
-            let queueField = Form.Field.suggestion(.deadLetters, deadLetterQueue ?? "").completing(.queues(in: vhost))
+            let queueField = Form.Field.text(.deadLetters, deadLetterQueue ?? "").completing(.queues(in: vhost))
                 .hint("the queue for rejected and expired messages; empty for none")
             return [queueField, field.completing(.exchanges(in: vhost))]
         default: return [field]
