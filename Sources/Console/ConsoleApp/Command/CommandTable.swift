@@ -52,8 +52,8 @@ enum CommandTable {
         Entry(name: "vhost", argument: .vhost, meaning: "show only this vhost"),
     ]
 
-    /// One-letter abbreviations for common commands. They take precedence over matching by prefix.
-    private static let aliases = ["q": "quit", "h": "help"]
+    /// Abbreviations that users of vi and k9s expect. They take precedence over matching by prefix.
+    private static let aliases = ["q": "quit", "h": "help", "ctx": "context"]
 
     /// All commands, sorted by name.
     static let entries: [Entry] = {

@@ -40,6 +40,16 @@ import WarrenTerminal
         #expect(state.status?.text == "Unknown context stage. Tab lists them all." && state.opening == nil)
     }
 
+    @Test("as in k9s, :ctx lists the contexts, and switches to one by its name")
+    func abbreviation() throws {
+        var state = try ContextFixture.console()
+        #expect(state.commandCandidates.completions(of: "ctx st") == ["ctx staging"])
+        _ = run("ctx", &state)
+        #expect(state.panel == .contexts)
+        let effects = run("ctx staging", &state)
+        #expect(effects.contains { if case .openContext(_, "staging", _) = $0 { true } else { false } })
+    }
+
     @Test("keys that are typed while a context opens reach neither broker")
     func typedAhead() throws {
         var state = try ContextFixture.console()
