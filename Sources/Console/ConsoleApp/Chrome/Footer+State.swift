@@ -14,7 +14,9 @@ extension Footer {
             self.init(left: otherHints, right: confirmHints, width: width)
             return
         }
-        func hint(_ action: Action) -> KeyHint { (state.keyName(of: action), action.label) }
+        func hint(_ action: Action) -> KeyHint {
+            (state.keyName(of: action), action.labelWhileOn(state) ?? action.label)
+        }
         let actions = state.keyScope.actions.filter { !state.settings.keys.keys(of: $0).isEmpty }
         // Actions of rank 0 are always shown, at the right. The others fill the remaining room from the left.
         func rank(_ action: Action) -> Int { action.footerRank ?? 0 }

@@ -12,6 +12,8 @@ package final class Action: Sendable {
     package let defaultKeys: [Key]
     /// One or two words, for the footer.
     package let label: String
+    /// For a key that switches something on and off: returns the footer's label while it is on, and otherwise nil.
+    package let labelWhileOn: @Sendable (any PanelContext) -> String?
     /// One line, for the help.
     package let description: String
     /// Where the action is available, in addition to the panels that list it explicitly.
@@ -45,12 +47,14 @@ package final class Action: Sendable {
         group: Group, isDangerous: Bool = false, operation: BrokerOperation.Kind = .other, needsSelection: Bool = false,
         needs: [Precondition] = [],
         footerRank: Int? = nil, naming: Naming = .none,
+        labelWhileOn: @escaping @Sendable (any PanelContext) -> String? = { _ in nil },
         substitute: @escaping @Sendable (any PanelContext) -> Action? = { _ in nil },
         step: Step? = nil, run: (@Sendable (any PanelContext) -> [PanelEffect])? = nil
     ) {
         self.name = name
         self.defaultKeys = defaultKeys
         self.label = label
+        self.labelWhileOn = labelWhileOn
         self.description = description
         self.scope = scope
         self.group = group

@@ -1,3 +1,4 @@
+import WarrenMonitor
 import WarrenTerminal
 
 /// Actions that control the console itself.
@@ -19,7 +20,7 @@ extension Action {
     package static let pause = Action(
         name: "pause", defaultKeys: ["z"], label: "pause view",
         description: "pause or resume refreshing", scope: .everywhere,
-        group: .console, footerRank: 7)
+        group: .console, footerRank: 7, labelWhileOn: { state in state.monitor.isPaused ? "resume" : nil })
 
     package static let past = Action(
         name: "past", defaultKeys: [","], label: "earlier",

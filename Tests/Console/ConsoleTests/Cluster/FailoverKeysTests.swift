@@ -119,8 +119,10 @@ func stepping() throws {
 func watching() throws {
     var state = try FailoverFixture.console()
     let three = ["orders.eu", "payments", "mail"].map { QueueID(vhost: "/", name: $0) }
+    #expect(state.lines[23].contains("space stop watching"))
     #expect(state.press([" "]) == [.monitor(.watch([three[1], three[2]]))])
     _ = state.press(["G"])
+    #expect(state.lines[23].contains("space watch queue"))
     #expect(state.lines.contains { $0.hasPrefix("│>amq.") && $0.contains("not watched") })
     #expect(state.press([" "]) == [.monitor(.watch(three + [QueueID(vhost: "/", name: Fixture.names[7])]))])
     var full = state.monitor

@@ -12,6 +12,10 @@ extension Action {
         name: "watch", defaultKeys: [" "], label: "watch queue",
         description: "measure the outages of the selected queue, or stop; at most ten queues",
         group: .list, needsSelection: true, footerRank: 3,
+        labelWhileOn: { state in
+            let isWatched = state.failover.target(state.monitor).map(state.monitor.watched.contains)
+            return isWatched == true ? "stop watching" : nil
+        },
         run: { state in
             let isKeptByRemoteBroker = state.monitor.recordsTimeline && state.monitor.capabilities?.isEmbedded == false
             if isKeptByRemoteBroker, state.writeGuard.isReadOnly {
@@ -29,6 +33,7 @@ extension Action {
         name: "probe", defaultKeys: ["P"], label: "probe",
         description: "start or stop measuring confirms through each node",
         group: .change, isDangerous: true, needs: [.probe], footerRank: 4,
+        labelWhileOn: { state in state.monitor.probe?.hasEnded == false ? "stop probe" : nil },
         run: { state in
             if let probe = state.monitor.probe, !probe.hasEnded { return [.confirm(.stopProbe(probe.name))] }
             return state.act(on: state.probeName) { [.confirm(.startProbe($0))] }

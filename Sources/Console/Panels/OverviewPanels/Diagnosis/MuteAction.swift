@@ -20,6 +20,10 @@ extension Action {
                 return state.muting.isConfigured(problem) ? "it is muted by this context's lossy_queues" : nil
             }
         ], footerRank: 5,
+        labelWhileOn: { state in
+            let mutedUntil = state.selectedProblem.flatMap { state.muting.mutedUntil($0.problem) }
+            return mutedUntil == nil ? nil : "unmute"
+        },
         run: { state in state.act(on: state.selectedProblem) { toggleMute(of: $0, state) } })
 
     /// Unmutes a muted problem and its effects. For any other problem, opens a menu that asks how long to mute it.
