@@ -175,6 +175,14 @@ struct DashboardTests {
         #expect(narrow.box(.attention).last?.hasPrefix("10 held, no ack in 4m x close") == true)
     }
 
+    @Test("at 80 columns each problem has its figure, and each queue its rates")
+    func narrowFigures() throws {
+        let state = try dashboard()
+        #expect(state.box(.attention)[1].hasSuffix("audit 12/s match no binding >4m"))
+        #expect(state.box(.attention)[2].hasSuffix("payments 10 held, no ack in 4m >4m"))
+        #expect(state.missing(["IN/s", "OUT/s"], in: .queues) == [])
+    }
+
     @Test("a stuck consumer whose queue is full is one line with both", arguments: ["reject-publish", "drop-head"])
     func stuckAndFull(overflow: String) throws {
         var queue = Fixture.stalled(ready: 5_000)
@@ -315,7 +323,7 @@ struct DashboardTests {
             $0.capabilities = EndpointCapabilities(product: .lavinMQ, version: "2.9.1")
         }
         #expect(state.missing(["ack frames", "LavinMQ does not report waiting or nacks"], in: .confirms).isEmpty)
-        #expect(state.missing(["late", "refused", "confirmed"], in: .confirms).count == 3)
+        #expect(state.missing(["late", "nacked", "confirmed"], in: .confirms).count == 3)
     }
 
     @Test("kept samples without counts, as LavinMQ's, do not end the time without an ack")

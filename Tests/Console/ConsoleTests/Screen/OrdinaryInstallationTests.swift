@@ -145,6 +145,12 @@ struct OrdinaryInstallationTests {
         #expect(lines.contains { $0.contains(/NAME +READY.* IN\/s +OUT\/s/) })
     }
 
+    @Test("at 80 columns the overview's queues show a rate even beside long names")
+    func narrowRate() throws {
+        let lines = try Company.console(Size(columns: 80, rows: 24), .overview).lines
+        #expect(lines.contains { $0.contains(/NAME +READY.* IN\/s/) })
+    }
+
     @Test("the overview has a row for each service, and no empty queue comes before a backlog or dead letters")
     func overview() throws {
         let rows = try Company.console(usual, .overview)[OverviewPanel.self].dashboard.queues

@@ -88,7 +88,7 @@ struct AttentionBox: BoxView {
     // MARK: The border
 
     /// The border's note counts the problems that do not fit. It has the figure and the key of the selected problem if
-    /// its line has no room for them. The remarks and the audit's result get the room that is left.
+    /// the lines have no room for both. The remarks and the audit's result get the room that is left.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let hiddenCount = lines.count - slots.count
         let selected = showsFigures(in: size.columns) ? [] : selectionNotes(slots)
@@ -186,8 +186,12 @@ struct AttentionBox: BoxView {
             let textRole: ThemeRole = entry.isOld ? .stale : .text
             canvas.put([(entry.sign + " " + entry.headline, entry.role)], row: entry.row)
             canvas.put(name, textRole, column: nameColumn, row: entry.row + entryHeight - 1)
+            guard showsFigures else {
+                let room = isNameBelow ? 0 : width - nameColumn - TextWidth.of(name) - Self.gap
+                drawFigureOrAge(of: entry, in: room, &canvas)
+                continue
+            }
             canvas.put(entry.age, .dim, endingAt: hintColumn, row: entry.row)
-            guard showsFigures else { continue }
             let figureColumn = nameColumn + nameWidth + Self.gap
             canvas.put([(entry.figure, textRole)], column: figureColumn, row: entry.row, end: textEnd)
             if let hint = entry.hint {
@@ -195,6 +199,17 @@ struct AttentionBox: BoxView {
                     [(hint.key, .key), (hint.label, .dim)], column: hintColumn + Self.gap, row: entry.row, gap: 1)
             }
         }
+    }
+
+    /// Fills the `room` that a name leaves at the end of its line. The figure, or its first part, outranks the age.
+    private func drawFigureOrAge(of entry: Entry, in room: Int, _ canvas: inout Canvas) {
+        let width = canvas.size.columns
+        let firstPart = entry.figure.split(separator: ", ").first.map(String.init) ?? ""
+        let figure = [entry.figure, firstPart].first { TextWidth.of($0) <= room } ?? ""
+        let showsAge = figure.isEmpty || TextWidth.of(figure) + Self.ageWidth <= room
+        let figureEnd = showsAge ? width - Self.ageWidth : width
+        canvas.put(figure, entry.isOld ? .stale : .text, endingAt: figureEnd, row: entry.row)
+        if showsAge { canvas.put(entry.age, .dim, endingAt: width, row: entry.row) }
     }
 
     /// The key hint for the first remedy that would be available if this problem were selected.

@@ -12,7 +12,7 @@ struct QueuesBox: BoxView {
     /// The number of values that the sparkline in the TREND column shows at its minimum width.
     private static let trendPoints = 16
 
-    /// From this panel width on, the rates in and out are always shown.
+    /// From this panel width on, the rate out and the consumers are always shown, like the rate in.
     private static let minColumnsForRates = 110
 
     private let state: any PanelContext
@@ -90,6 +90,7 @@ struct QueuesBox: BoxView {
             }
             return holdsAny ? [column] : []
         }
+        let needsConsumers = alwaysShowsRates || visibleQueues.contains(where: \.lacksConsumer)
         var columns: [BoxColumn<QueueRow>] = [
             .number("READY", priority: 0) { ($0.readyText, $0.isPurgePending ? .stale : $0.severity.role) },
             BoxColumn("TREND", width: 8, priority: 3) { row, area, canvas in
@@ -98,12 +99,14 @@ struct QueuesBox: BoxView {
             },
             .number("AGE", priority: 1) { ($0.ageText, $0.waitsTooLong ? .warning : .text) },
             .text("FORECAST", priority: 4) { ($0.outlook.text, $0.outlookRole) },
-            .number("IN/s", priority: alwaysShowsRates ? 0 : 5) { (Figures.rate($0.inRate), .text) },
-            .number("OUT/s", priority: alwaysShowsRates ? 0 : 6) { (Figures.rate($0.outRate), .text) },
+            .number("IN/s", priority: 0) { (Figures.rate($0.inRate), .text) },
+            .number("OUT/s", priority: alwaysShowsRates ? 0 : 2) { (Figures.rate($0.outRate), .text) },
             .number("UNACKED", priority: 8) {
                 (Figures.count($0.queue.messagesUnacknowledged), $0.isStalled ? .warning : .text)
             },
-            .number("CONS", priority: 0) { (Figures.count($0.queue.consumers), $0.lacksConsumer ? .warning : .text) },
+            .number("CONS", priority: needsConsumers ? 0 : 1) {
+                (Figures.count($0.queue.consumers), $0.lacksConsumer ? .warning : .text)
+            },
         ]
         columns += folded("RETRY", priority: 7, \.retries) + folded("DEAD", priority: 0, \.deadLetters)
         columns.append(.text("TYPE", priority: 9) { ($0.queue.shownType?.rawValue ?? "", .dim) })
