@@ -100,7 +100,7 @@ struct QueuesPanelTests {
         _ = try await publisher.line(within: patience)
         try terminal.press("1")
         try await terminal.wait(for: "the refusals in the Confirms box") { screen in
-            screen.contains { $0.contains("/s refused") && !$0.contains("/s refused when full") }
+            screen.contains { $0.contains("/s nacked") }
         }
         // Only a wide screen has the figure of every problem.
         try terminal.resize(columns: 120, lines: 40)

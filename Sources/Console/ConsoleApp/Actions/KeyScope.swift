@@ -22,12 +22,21 @@ enum KeyScope: Hashable, Sendable {
 
     func offers(_ action: Action) -> Bool { actions.contains(action) }
 
-    /// The name of this place in the help and in error messages, such as "Queues" or "One queue".
+    /// The name of this place in the help and in error messages, such as "Queues" or "Queue details".
     var title: String {
         switch self {
         case .panel(let panel): panel.plural.capitalizedFirst
-        case .detail(let panel): "One \(panel.noun ?? "")"
+        case .detail(let panel): "\((panel.noun ?? "").capitalizedFirst) details"
         }
+    }
+
+    /// Names these places in a sentence. The details of an object are left out if its list is named.
+    static func listed(_ places: [KeyScope]) -> String {
+        let named = places.filter { place in
+            guard case .detail(let panel) = place else { return true }
+            return !places.contains(.panel(panel))
+        }
+        return named.map(\.title).joined(separator: ", ")
     }
 
     private static let actionsByPlace: [KeyScope: [Action]] = Dictionary(

@@ -211,7 +211,7 @@ extension Header {
         if state.past.shownTime != nil, let paused = pausedStatus(state, ageText: ageText) { return paused }
         switch state.monitor.status {
         case .unreachable: return Piece(text: "✖ unreachable" + ageText, role: .critical)
-        case .refused: return Piece(text: "✖ refused", role: .critical)
+        case .refused: return Piece(text: "✖ login refused", role: .critical)
         case .connecting: return Piece(text: "○ connecting" + ageText, role: .dim)
         case .live, .stale:
             return pausedStatus(state, ageText: ageText) ?? refreshStatus(state, brevity, ageText: ageText)

@@ -97,7 +97,7 @@ extension ConsoleState {
             return perform(panelAction)
         }
         let alternative = action.panelsForNameLookup.isEmpty ? "" : ", or when followed by a name"
-        return refuse(":\(action.name) works in \(action.places.map(\.title).joined(separator: ", "))\(alternative).")
+        return refuse(":\(action.name) works in \(KeyScope.listed(action.places))\(alternative).")
     }
 
     private mutating func unlock(_ name: String) {

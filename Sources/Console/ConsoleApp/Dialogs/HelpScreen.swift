@@ -181,7 +181,7 @@ struct HelpScreen: ConsoleDialog {
         return places.map { place in
             // Keep only the actions that no earlier section has listed.
             let actions = place.panelActions.filter { listedActions.insert($0).inserted }
-            return ("In \(place.isDetail ? place.title.lowercased() : place.title)", actions.map { item($0, state) })
+            return ("In \(place.title)", actions.map { item($0, state) })
         }
     }
 }

@@ -139,10 +139,9 @@ package struct ClusterSnapshot: Hashable, Sendable {
 
     /// Says how old the snapshot is, and how many queues it covers if that is not all of them.
     private func dataAgeSentence(_ age: String) -> String {
-        let scope =
-            queues.count < queueCount
-            ? " covers \(queues.count.grouped) of \(queueCount.grouped) queues and" : ""
-        return "This data\(scope) is \(age)."
+        let isPartial = queues.count < queueCount
+        let scope = isPartial ? "Only \(queues.count.grouped) of \(queueCount.grouped) queues" : "All queues"
+        return "\(scope) were considered (\(age))."
     }
 
     /// Names the first few queues and counts the rest: "a, b, c and 4 more".

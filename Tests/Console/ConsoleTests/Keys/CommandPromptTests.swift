@@ -187,7 +187,7 @@ func commandElsewhere() throws {
     _ = state.press(":purge".map(Key.character) + [.enter])
     #expect(
         state.status?.text
-            == ":purge works in Overview, Queues, One queue, Problems, One problem, or when followed by a name.")
+            == ":purge works in Overview, Queues, Problems, or when followed by a name.")
     #expect(state.dialog == nil)
     state = try Fixture.console(panel: .exchanges)
     _ = state.press(":declare".map(Key.character) + [.enter])

@@ -56,8 +56,8 @@ struct MessageLossTests {
             try Fixture.console(columns: 160, rows: 40, monitor: Fixture.objects(change), panel: .overview).render()
                 .text
         }
-        #expect(try text { _ in }.contains(/37 waiting  0 late  0 refused/))
-        #expect(try text(Self.refused).contains(/0 waiting  0 late  ~13\/s refused/))
+        #expect(try text { _ in }.contains(/37 waiting  0 late  0 nacked/))
+        #expect(try text(Self.refused).contains(/0 waiting  0 late  ~13\/s nacked/))
         let blocked = try text { $0.nodes.value?[1].diskFreeAlarm = true }
         #expect(blocked.contains("A disk alarm blocks all publishers") && !blocked.contains("0 late"))
         let waiting = try text {
@@ -65,7 +65,7 @@ struct MessageLossTests {
             $0.channels.value?.items[0].messagesUnconfirmed = 1
             $0.channels.value?.items[0].messageStats?.publish = Measured(21, rate: 0)
         }
-        #expect(waiting.contains(/1 waiting  1 channel late  0 refused/))
+        #expect(waiting.contains(/1 waiting  1 channel late  0 nacked/))
     }
 
     @Test("a context marks the loss of a queue as intended: it is muted, and its rate is still shown")

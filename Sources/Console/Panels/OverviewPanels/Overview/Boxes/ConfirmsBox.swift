@@ -99,7 +99,7 @@ struct ConfirmsBox: BoxView {
         let troubles: [Phrase] = [
             summary.overdueChannelCount > 0
                 ? (summary.overdueChannelCount.counting("channel") + " late", .warning) : ("0 late", .dim),
-            summary.refused > 0 ? ("~\(Figures.perSecond(summary.refused)) refused", .warning) : ("0 refused", .dim),
+            summary.refused > 0 ? ("~\(Figures.perSecond(summary.refused)) nacked", .warning) : ("0 nacked", .dim),
         ]
 
         let warnings = troubles.filter { $0.role == .warning }
