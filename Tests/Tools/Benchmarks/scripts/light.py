@@ -1,6 +1,6 @@
-"""What the console, the demo and the engine cost, beside an earlier build and btop. Prints a table.
+"""What the console, the demo and the engine cost, beside btop and, if you name one, an earlier build. Prints a table.
 
-    python3 Tests/Tools/Benchmarks/scripts/light.py --old EARLIER_WARREN [--warren .build/release/warren] [--seconds 60]
+    python3 Tests/Tools/Benchmarks/scripts/light.py [--old EARLIER_WARREN] [--warren .build/release/warren] [--seconds 60]
         [--only rabbitmq,warren,probe,demo,keys,engine]
 
 The programs of one row run during the same seconds, each in a pseudo-terminal of 200×55. For the demo, the keys and
@@ -50,16 +50,19 @@ def watch(terminals, seconds, warm_up=WARM_UP):
         for each, used in zip(terminals, before)]
 
 
-def row(title, unit, old, new):
+def row(title, unit, *values):
+    """One value for each build, the earlier one first."""
     def figure(value):
         return f"{value:,.0f} {unit}" if value >= 100 else f"{value:.{1 if value >= 10 else 2}f} {unit}"
 
-    print(f"| {title} | {figure(old)} | {figure(new)} | {new / old:.2f} |", flush=True)
+    *old, new = values
+    earlier, ratio = (figure(old[0]), f"{new / old[0]:.2f}") if old else ("", "")
+    print(f"| {title} | {earlier} | {figure(new)} | {ratio} |", flush=True)
 
 
-def costs(title, old, new):
-    row(f"{title}: processor", "%", old[0], new[0])
-    row(f"{title}: own memory", "MB", old[1], new[1])
+def costs(title, *builds):
+    row(f"{title}: processor", "%", *(build[0] for build in builds))
+    row(f"{title}: own memory", "MB", *(build[1] for build in builds))
 
 
 def address(broker):
@@ -71,8 +74,8 @@ def consoles(stack, title, broker, options):
         open_terminal(stack, [warren, "--connect", address(broker)], (b"live", key))
         for key in (b"1", b"2") for warren in options.builds]
     *figures, btop = watch(terminals + [open_terminal(stack, ["btop"])], options.seconds)
-    costs(f"{title}, overview", *figures[:2])
-    costs(f"{title}, Queues", *figures[2:])
+    costs(f"{title}, overview", *figures[:len(options.builds)])
+    costs(f"{title}, Queues", *figures[len(options.builds):])
     print(f"| btop in the same seconds | | {btop[0]:.2f} %, {btop[1]:.1f} MB | |", flush=True)
 
 
@@ -123,10 +126,10 @@ def demo(stack, options):
                 before = counters()
                 [used] = watch([terminal], options.seconds, warm_up=0)
                 figures[title].append([*used, *((now - then) / options.seconds for now, then in zip(counters(), before))])
-    for title, (old, new) in figures.items():
-        costs(title, old, new)
-        row(f"{title}: written", "MB/s", old[2], new[2])
-        row(f"{title}: published", "/s", old[3], new[3])
+    for title, builds in figures.items():
+        costs(title, *builds)
+        row(f"{title}: written", "MB/s", *(build[2] for build in builds))
+        row(f"{title}: published", "/s", *(build[3] for build in builds))
 
 
 def until_sorted(terminal, key):
@@ -184,14 +187,14 @@ def engine(stack, options):
 def main():
     parts = {part.__name__: part for part in (rabbitmq, warren, probe, demo, keys, engine)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--old", required=True)
+    parser.add_argument("--old")
     parser.add_argument("--warren", default=".build/release/warren")
     parser.add_argument("--seconds", type=float, default=60)
     parser.add_argument("--only", default=",".join(parts), type=lambda text: text.split(","))
     options = parser.parse_args()
     if unknown := set(options.only) - set(parts):
         parser.error(f"--only: there is no part {unknown.pop()}; use {', '.join(parts)}")
-    options.builds = [options.old, options.warren]
+    options.builds = [build for build in (options.old, options.warren) if build]
     model = re.search(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
     print(f"{os.cpu_count()} cores of {model[1] if model else os.uname().machine}; load {os.getloadavg()[0]:.1f} at the start\n")
     print("| | Earlier | Now | Ratio |\n| --- | ---: | ---: | ---: |")
