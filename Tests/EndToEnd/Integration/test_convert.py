@@ -21,13 +21,17 @@ LIMITS = {"max-length": 100_000, "overflow": "reject-publish"}
 
 
 class Relay(http.server.ThreadingHTTPServer):
-    """Passes management requests on. It calls `after(verb, path)` when the broker has made a change and Warren does not know it yet."""
+    """Passes management requests on. It calls `after(verb, path)` when the broker has made a change and Warren does not know it yet.
+
+    It calls `before(verb, path)` when the broker is about to get a request.
+    """
 
     def __init__(self, broker):
         class Handler(http.server.BaseHTTPRequestHandler):
             def forward(handler):
                 with contextlib.closing(http.client.HTTPConnection(broker.url().removeprefix("http://"), timeout=120)) as upstream:
                     body = handler.rfile.read(int(handler.headers.get("Content-Length", 0)))
+                    self.before(handler.command, handler.path)
                     upstream.request(handler.command, handler.path, body, dict(handler.headers))
                     answer = upstream.getresponse()
                     body = answer.read()
@@ -48,7 +52,7 @@ class Relay(http.server.ThreadingHTTPServer):
                 pass
 
         super().__init__(("127.0.0.1", 0), Handler)
-        self.after = lambda verb, path: None
+        self.before = self.after = lambda verb, path: None
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
 

@@ -148,6 +148,63 @@ def test_a_rebuild_keeps_the_messages_and_bindings_and_must_be_accepted_by_name(
         place.declare("orders", kind, max_length=8, overflow="reject-publish")
 
 
+def publish_before_deletion(place, relay, uri, **properties):
+    """Publishes one confirmed message to `orders` by its name, after Warren's last count of that queue."""
+
+    def publish(verb, path):
+        if verb == "DELETE" and path.split("?")[0].endswith(f"/queues/{place.vhost}/orders"):
+            relay.before = lambda verb, path: None
+            with pika.BlockingConnection(pika.URLParameters(uri)) as connection:
+                channel = connection.channel()
+                channel.confirm_delivery()
+                channel.basic_publish("", "orders", b"late", pika.BasicProperties(delivery_mode=2, **properties), mandatory=True)
+
+    relay.before = publish
+
+
+@pytest.mark.parametrize("kind", ["classic", "quorum"])
+def test_a_rebuild_keeps_a_message_that_is_confirmed_just_before_the_old_queue_is_deleted(place, relay, kind):
+    sent = backlog(place, kind, max_length=20)
+    publish_before_deletion(place, relay, place.uri)
+    result = edit(place, "orders", "--max-length", "40", *ACCEPT)
+    assert contents(place) == [*sent, ("", "orders", b"late")], result
+    assert "rebuilt with its new arguments, 9 messages moved; 1 message arrived meanwhile" in result.stdout, result
+
+
+def test_a_rebuild_saves_a_last_message_that_it_may_not_publish_to_a_file(place, relay):
+    backlog(place, "quorum", max_length=20)
+    place.log_in_as_operator()
+    publish_before_deletion(place, relay, place.uri, user_id="guest")
+    result = edit(place, "orders", "--max-length", "40", *ACCEPT)
+    [copy] = (place.folder / "warren/copies").glob("*/*.jsonl")
+    assert f"there is a copy in {copy}" in result.stdout and '"late"' in copy.read_text(), result
+
+
+@pytest.mark.parametrize(
+    "change",
+    [["queues", "edit", "orders", "--max-length", "40", *ACCEPT], ["messages", "move", "orders", "--to", "spare", "--count", "3", "--yes"]],
+    ids=["rebuild", "move"],
+)
+def test_a_later_check_does_not_take_warren_s_own_reading_for_a_consumer(place, change):
+    backlog(place, "classic", max_length=20)
+    place.declare("spare", "classic")
+    place.configure(patience=2)
+    assert place.warren(*change).returncode == 0
+
+    def causes():
+        problems = json.loads(place.warren("check", "--format", "json", "--for", "8").stdout)["problems"]
+        return [problem for problem in problems if problem["kind"] == "no-consumer" and "orders" in json.dumps(problem)]
+
+    [problem] = eventually(causes, "the note about the queue")
+    assert problem["severity"] == "info" and "have been gone" not in json.dumps(problem), problem
+
+
+def test_an_edit_that_changes_nothing_says_so(place):
+    place.declare("orders", "classic", max_length=20)
+    result = edit(place, "orders", "--max-length", "20", "--yes")
+    assert result.returncode == 0 and "nothing was changed, because it already has these settings" in result.stdout, result
+
+
 def test_a_rebuild_is_refused_if_the_messages_would_not_fit_or_could_expire(place):
     sent = backlog(place, "classic", max_length=50, message_ttl=3_600_000, dead_letter_exchange="amq.fanout")
     place.declare("dead", "classic")
