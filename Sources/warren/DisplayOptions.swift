@@ -14,7 +14,7 @@ struct DisplayOptions: ParsableArguments {
 
     @Option(
         name: .customLong("keys"),
-        help: ArgumentHelp("Key bindings to use instead of keys.yaml.", valueName: "path", visibility: .hidden))
+        help: ArgumentHelp("Key bindings to use instead of keys.yaml.", valueName: "path"))
     var keyFile: String?
 
     @Option(help: ArgumentHelp("A theme's name, or the path of a theme file.", valueName: "name"))

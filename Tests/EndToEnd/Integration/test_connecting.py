@@ -387,7 +387,7 @@ def test_a_tunnel_gets_no_password_of_any_context(binary, tmp_path, monkeypatch)
 
 def test_the_help_is_short_and_begins_with_a_sentence_and_five_examples(binary):
     lines = output(binary, "--help").splitlines()
-    assert len(lines) <= 56 and max(map(len, lines)) <= 80
+    assert len(lines) <= 57 and max(map(len, lines)) <= 80
     assert lines[0].startswith("OVERVIEW: Warren is a terminal console for RabbitMQ") and not lines[1]
     assert all(re.match(r"(USAGE:)? +warren ", line) for line in lines[2:7]) and "demo" in lines[2]
     assert lines.index("COMMANDS FOR YOUR BROKER:") < lines.index("WARREN'S OWN BROKER AND ITS TESTS:")
