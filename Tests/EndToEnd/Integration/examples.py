@@ -81,12 +81,14 @@ def shell_lines(block):
 
 
 class Page:
-    """A guide or a help text. `steps` are the lines to type, in order; `mentions` are the commands in its running text."""
+    """A guide or a help text. `steps` are the lines to type, in order; `mentions` are the commands in its running text,
+    and `options` the options that stand there without a command."""
 
     def __init__(self, name):
         self.name = name
         self.steps = []
         self.mentions = []
+        self.options = []
 
     @property
     def examples(self):
@@ -101,6 +103,7 @@ class Page:
                 page.add_block(token.info, shell_lines(token.content))
             spans = [child.content for child in token.children or [] if child.type == "code_inline"]
             page.mentions += [span for span in spans if re.search(r"(^|\s)warren\s", span)]
+            page.options += [option for span in spans if span.startswith("--") for option in re.findall(r"--[\w-]+", span)]
         return page
 
     @staticmethod

@@ -25,6 +25,9 @@ EXIT_CODES = {
     "warren messages tail localhost --exchange shop --key 'order.#' --for 30s": (130, "the test does not wait, but presses ctrl-c"),
 }
 
+# The options in running text that are not Warren's: --node belongs to the Nagios checks.
+OPTIONS_OF_OTHER_PROGRAMS = {"--node"}
+
 # What the examples of a help text take for granted. A guide has to show such steps itself.
 PREPARATIONS = {
     "warren definitions diff --help": ["warren definitions export localhost definitions.json"],
@@ -111,11 +114,15 @@ def parser_errors(binary, folder, helps, lines):
     return found
 
 
+def listed_options(text):
+    return set(re.findall(r"^  (?:-\w, )?(--[\w-]+)", text, re.MULTILINE))
+
+
 def hidden_options(helps, line):
     """The options in a line that the help of their command does not list."""
     found = []
     for arguments in calls(line):
-        listed = re.findall(r"^  (?:-\w, )?(--[\w-]+)", helps[command_of(arguments, helps)], re.MULTILINE)
+        listed = listed_options(helps[command_of(arguments, helps)])
         options = [word.partition("=")[0] for word in arguments if re.match(r"--\w", word)]
         found += [option for option in options if option not in listed]
     return found
@@ -147,6 +154,11 @@ def test_the_other_examples_and_the_commands_in_running_text_are_parsed(binary, 
 def test_every_option_that_is_shown_is_in_the_help_of_its_command(helps, pages):
     hidden = {line: hidden_options(helps, line) for page in pages for line in page.examples + page.mentions}
     assert {line: options for line, options in hidden.items() if options} == {}
+
+
+def test_every_option_in_running_text_is_in_some_help(helps, pages):
+    shown = {option for page in pages for option in page.options}
+    assert shown - listed_options("\n".join(helps.values())) == OPTIONS_OF_OTHER_PROGRAMS
 
 
 def test_the_tables_have_no_stale_entry(pages):
