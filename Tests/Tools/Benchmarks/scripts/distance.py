@@ -1,6 +1,6 @@
 """How many of the 18 troubled situations a check and a new console find on a distant or busy RabbitMQ, and how soon.
 
-    python3 Tests/Tools/Benchmarks/scripts/distance.py --old EARLIER_WARREN [--warren .build/release/warren]
+    python3 Tests/Tools/Benchmarks/scripts/distance.py [--old EARLIER_WARREN] [--warren .build/release/warren]
 
 It also measures what the open console costs there. The builds run side by side, each over a link of its own. The broker has no
 Prometheus plugin. Takes a quarter of an hour. Needs btop, pika, pytest and tmux.
@@ -48,7 +48,7 @@ def compare(builds, port, situations, watchers=(check, console)):
         requests = f"; {len(link.requests)} requests, {link.most_at_once} at once" if settings else ""
         return f"{found} in {seconds:.1f} s{requests}"
 
-    print("| | Earlier | Now |\n| --- | --- | --- |")
+    print("| |", " | ".join(["Earlier", "Now"][-len(builds):]), "|\n|" + " --- |" * (len(builds) + 1))
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for title, settings in LINKS.items():
             rows = {watch: [pool.submit(cell, watch, warren, settings) for warren in builds] for watch in watchers}
@@ -58,11 +58,11 @@ def compare(builds, port, situations, watchers=(check, console)):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--old", required=True)
+    parser.add_argument("--old")
     parser.add_argument("--warren", default=".build/release/warren")
     parser.add_argument("--seconds", type=float, default=120, help="for measuring the open console")
     options = parser.parse_args()
-    options.builds = [options.old, options.warren]
+    options.builds = [build for build in (options.old, options.warren) if build]
     with tempfile.TemporaryDirectory(prefix="warren-") as home, contextlib.ExitStack() as stack:
         os.environ.update(XDG_CONFIG_HOME=home, XDG_STATE_HOME=home)
         broker = stack.enter_context(RabbitMQ("4.3")).start()
