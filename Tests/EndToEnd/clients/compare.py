@@ -31,7 +31,7 @@ CACHE = HERE.parents[2] / ".build" / "clients"
 PYTHON = CACHE / "python" / "bin" / "python3"
 GO_PACKAGES = pathlib.Path("/usr/share/gocode")
 GO_CLIENT = GO_PACKAGES / "src/github.com/rabbitmq/amqp091-go"
-# Debian 12's. Another version has other tests, so the numbers in Tests/README.md would not hold.
+# Debian 12's. Another version has other tests, which may not all pass on RabbitMQ 3.10.
 GO_CLIENT_VERSION = "1.5.0"
 TEST_SECONDS = 120
 SUITE_SECONDS = 900
