@@ -147,6 +147,7 @@ extension EndpointOptions {
         settings.context = target.context.map(ContextLabel.init)
         settings.diagnosis.isHurried = true
         settings.diagnosis.maxWaits = target.context?.maxWaits ?? []
+        settings.diagnosis.ownAcknowledgements = target.diagnosisOptions.ownAcknowledgements
         settings.queues.vhost = target.vhost
         settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)
         settings.history = display.history.history(of: target)
