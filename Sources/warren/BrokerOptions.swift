@@ -47,7 +47,9 @@ struct BrokerOptions: ParsableArguments {
         help: "Memory limit per node, in MiB. Above it, publishers are blocked.")
     var memoryLimitMiB = 1024
 
-    @Option(help: "Directory for durable data; created if it is missing.", completion: .directory)
+    @Option(
+        help: ArgumentHelp("Where to keep durable data; created if it is missing.", valueName: "directory"),
+        completion: .directory)
     var data: String?
 
     @Flag(help: "Keep no data after exit. A cluster uses a temporary directory so that its nodes can restart.")
