@@ -88,10 +88,10 @@ struct AttentionBox: BoxView {
     // MARK: The border
 
     /// The border's note counts the problems that do not fit. It has the figure and the key of the selected problem if
-    /// the lines have no room for both. The remarks and the audit's result get the room that is left.
+    /// its line has no room for them. The remarks and the audit's result get the room that is left.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let hiddenCount = lines.count - slots.count
-        let selected = showsFigures(in: size.columns) ? [] : selectionNotes(slots)
+        let selected = showsFigures(in: size.columns) ? [] : selectionNotes(slots, width: size.columns)
         let essentials = selected + (hiddenCount > 0 ? ["\(hiddenCount.grouped) more"] : [])
         // Without problems, the remarks are inside the box.
         let wholeRemarks = lines.isEmpty ? [] : remarks
@@ -106,13 +106,15 @@ struct AttentionBox: BoxView {
             noteRole: selected.isEmpty ? .dim : .text)
     }
 
-    /// The figure and the key of the selected problem; empty if another box has the focus.
-    private func selectionNotes(_ slots: [Slot]) -> [String] {
+    /// The selected problem's key, and its figure unless its line has that; empty if another box has the focus.
+    private func selectionNotes(_ slots: [Slot], width: Int) -> [String] {
         let selection = OverviewPanel.selection(state)
         guard !state.isSnapshot, let slot = slots.first(where: { $0.ref == selection }),
             let entry = entries(in: slot).first
         else { return [] }
-        return [entry.figure] + (entry.hint.map { ["\($0.key) \($0.label)"] } ?? [])
+        let room = roomAfter(entry.name, among: slots.flatMap(entries), width: width)
+        let figures = TextWidth.of(entry.figure) <= room ? [] : [entry.figure]
+        return figures + (entry.hint.map { ["\($0.key) \($0.label)"] } ?? [])
     }
 
     /// Counts the audit's critical risks; empty if it has found none.
@@ -174,8 +176,7 @@ struct AttentionBox: BoxView {
         let hints = showsFigures ? entries.compactMap(\.hint) : []
         let hintColumn = width - hints.widest { hint in "  \(hint.key) \(hint.label)" }
         let textEnd = hintColumn - Self.ageWidth
-        let isNameBelow = entryHeight > 1
-        let nameColumn = isNameBelow ? Self.gap : entries.widest(\.headline) + 2 * Self.gap
+        let nameColumn = nameColumn(of: entries)
         let figureWidth = showsFigures ? min(entries.widest(\.figure), Problem.maxFigureWidth) + Self.gap : 0
         let nameRoom = (isNameBelow ? width : textEnd - figureWidth) - nameColumn
         let nameWidth = max(0, min(entries.widest(\.name), nameRoom))
@@ -187,8 +188,7 @@ struct AttentionBox: BoxView {
             canvas.put([(entry.sign + " " + entry.headline, entry.role)], row: entry.row)
             canvas.put(name, textRole, column: nameColumn, row: entry.row + entryHeight - 1)
             guard showsFigures else {
-                let room = isNameBelow ? 0 : width - nameColumn - TextWidth.of(name) - Self.gap
-                drawFigureOrAge(of: entry, in: room, &canvas)
+                drawFigureOrAge(of: entry, in: roomAfter(name, among: entries, width: width), &canvas)
                 continue
             }
             canvas.put(entry.age, .dim, endingAt: hintColumn, row: entry.row)
@@ -201,13 +201,25 @@ struct AttentionBox: BoxView {
         }
     }
 
+    private var isNameBelow: Bool { entryHeight > 1 }
+
+    private func nameColumn(of entries: [Entry]) -> Int {
+        isNameBelow ? Self.gap : entries.widest(\.headline) + 2 * Self.gap
+    }
+
+    /// The columns that a name leaves for a figure; none if the name has a line of its own.
+    private func roomAfter(_ name: String, among entries: [Entry], width: Int) -> Int {
+        isNameBelow ? 0 : width - nameColumn(of: entries) - TextWidth.of(name) - Self.gap
+    }
+
     /// Fills the `room` that a name leaves at the end of its line. The figure, or its first part, outranks the age.
     private func drawFigureOrAge(of entry: Entry, in room: Int, _ canvas: inout Canvas) {
         let width = canvas.size.columns
         let firstPart = entry.figure.split(separator: ", ").first.map(String.init) ?? ""
         let figure = [entry.figure, firstPart].first { TextWidth.of($0) <= room } ?? ""
-        let showsAge = figure.isEmpty || TextWidth.of(figure) + Self.ageWidth <= room
-        let figureEnd = showsAge ? width - Self.ageWidth : width
+        let roomForAge = Self.ageWidth + 1
+        let showsAge = figure.isEmpty || TextWidth.of(figure) + roomForAge <= room
+        let figureEnd = showsAge ? width - roomForAge : width
         canvas.put(figure, entry.isOld ? .stale : .text, endingAt: figureEnd, row: entry.row)
         if showsAge { canvas.put(entry.age, .dim, endingAt: width, row: entry.row) }
     }
