@@ -31,7 +31,12 @@ func failureOfADecoder(words: String, reason: String) async throws {
     let file = try parse("contexts: {mq: {url: https://mq, decode_command: \(words)}}")
     var command = try #require(file.contexts.first?.decodeCommand)
     command.limit = .seconds(90)
-    await #expect(throws: UserCommand.Failure(reason: reason)) { [command] in try await command.run() }
+    do {
+        _ = try await command.run()
+        Issue.record("the decoder has not failed")
+    } catch {
+        #expect(error.reason == reason)
+    }
 }
 
 @Test("a login for the metrics requires their addresses, a user and one password, which is hidden from commands")
