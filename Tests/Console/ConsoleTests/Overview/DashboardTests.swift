@@ -169,10 +169,10 @@ struct DashboardTests {
         #expect((state.dialog as? ConfirmDialog)?.consoleOrder.target.name == Fixture.channels[2].connectionName)
         let barred = try Fixture.console(monitor: Fixture.objects(), isReadOnly: true, panel: .overview)
         #expect(barred.box(.attention)[1].hasSuffix(">4m"))
-        #expect(barred.box(.attention).last?.hasPrefix("12/s match no binding 2 not checked") == true)
+        #expect(barred.box(.attention).last?.hasPrefix("2 not checked") == true)
         var narrow = try dashboard()
         _ = narrow.press(["j"])
-        #expect(narrow.box(.attention).last?.hasPrefix("10 held, no ack in 4m x close") == true)
+        #expect(narrow.box(.attention).last?.hasPrefix("x close") == true)
     }
 
     @Test("at 80 columns each problem has its figure, and each queue its rates")

@@ -58,7 +58,7 @@ struct Screens {
     /// Together these use every style that the others use.
     static let coloured = [
         "overview", "help", "actions", "purge", "declare", "marks", "audit", "contexts", "failover", "queues",
-        "consumers", "tail",
+        "consumers", "tail", "set policy",
     ]
 
     /// Every screen, in a theme.
