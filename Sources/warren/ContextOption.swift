@@ -7,7 +7,7 @@ import WarrenConfig
 struct ContextOption: ParsableArguments {
     @Option(
         name: .customLong("context"),
-        help: ArgumentHelp("A broker saved in config.yaml; :context adds one.", valueName: "name"),
+        help: ArgumentHelp("A broker saved in config.yaml; see :contexts.", valueName: "name"),
         completion: .custom(contextNames))
     var name: String?
 
