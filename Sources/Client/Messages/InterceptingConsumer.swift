@@ -7,7 +7,8 @@ internal import WarrenMessagesModel
 /// An ``Interception`` on a channel of its own.
 ///
 /// A queue delivers what it has accepted before it is deleted, and then cancels its consumers (RabbitMQ, "Consumer
-/// Cancel Notification"). So that cancellation marks the end of the messages.
+/// Cancel Notification"). So that cancellation marks the end of the messages. In a rebuild on RabbitMQ 3.10, it
+/// may not arrive. The messages then count as complete if the channel is still open when the wait for it ends.
 final class InterceptingConsumer: Interception {
     private struct State {
         var messages: [ReadMessage] = []
@@ -43,12 +44,14 @@ final class InterceptingConsumer: Interception {
         while ContinuousClock.now < deadline, state.withLock({ !$0.isCancelled && !$0.hasChannelEnded }) {
             do { try await Task.sleep(for: Self.pollInterval) } catch { break }
         }
+        let hasWaitedInFull = ContinuousClock.now >= deadline
         channel.onLoop { channel in
             channel.dropCallbacks()
             channel.ask(ChannelClose(replyCode: 200)) { _ in }
         }
         let last = state.withLock { $0 }
-        return (last.messages, last.isCancelled)
+        let hasGoneQuiet = isQueueDeleted && hasWaitedInFull && !last.hasChannelEnded
+        return (last.messages, last.isCancelled || hasGoneQuiet)
     }
 
     private func cancel() {
