@@ -22,10 +22,12 @@ extension ChangeOrder {
             words: Words(verb: "delete", inProgress: "Deleting", noun: "exchange", title: id.name),
             target: id, operations: [.deleteExchange(id)],
             readBlastRadius: { source, effects throws(EndpointError) in
-                guard let exchange = try await source.endpoint.reader.exchange(id) else {
+                guard try await source.endpoint.reader.exchange(id) != nil else {
                     throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
                 }
-                return .deleting(exchange: exchange, effects: effects)
+                // Only a list has the rate that shows whether the exchange has publishers.
+                let page = try await source.endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
+                return .deleting(exchange: page.items.first { $0.id == id }, effects: effects)
             },
             perform: { clients throws(EndpointError) in
                 try await clients.endpoint.deleteExchange(vhost: id.vhost, name: id.name, ifUnused: false)
