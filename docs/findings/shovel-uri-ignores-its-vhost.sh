@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A shovel with the URI `amqp://` works in the vhost `/`, whichever vhost it is defined in.
+# A shovel with the URI `amqp://` connects to the vhost `/`, even if it is defined in another vhost.
 #
 # Guess: a shovel of the protocol `local` opens no connection, so it uses the queues of its own vhost.
 # Seen with RabbitMQ 4.3.6: like an `amqp091` shovel, it declares new queues of the same names in `/` and reports "running".

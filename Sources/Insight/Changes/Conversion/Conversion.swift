@@ -455,8 +455,8 @@ package struct Conversion {
         }
     }
 
-    /// A quorum queue does not support `if-empty`, and a client can publish to it by its name at any time. So a consumer
-    /// stays on it until it is deleted, and receives whatever arrives after the last count.
+    /// A quorum queue does not support `if-empty`, and a client can publish to it by its name at any time. Warren
+    /// therefore consumes from the queue until the queue is deleted, to catch any late messages.
     private mutating func deleteOriginalQuorumQueue() async throws(EndpointError) {
         try await requireIdle(queue)
         let interception = try await lock.intercept(queue.name)
