@@ -7,8 +7,8 @@ internal import WarrenMessagesModel
 /// An ``Interception`` on a channel of its own.
 ///
 /// A queue delivers what it has accepted before it is deleted, and then cancels its consumers (RabbitMQ, "Consumer
-/// Cancel Notification"). So that cancellation marks the end of the messages. In a rebuild on RabbitMQ 3.10, it
-/// may not arrive. The messages then count as complete if the channel is still open when the wait for it ends.
+/// Cancel Notification"). So that cancellation marks the end of the messages. If it does not arrive, Warren cancels
+/// the consumer itself, and the broker's answer marks the end.
 final class InterceptingConsumer: Interception {
     private struct State {
         var messages: [ReadMessage] = []
@@ -18,6 +18,8 @@ final class InterceptingConsumer: Interception {
 
     private static let tag = OwnObjects.prefix + "rebuild"
     private static let pollInterval: Duration = .milliseconds(5)
+    /// RabbitMQ needs a few hundredths of a second. The wait is short, because the queue is missing meanwhile.
+    private static let cancellationPatience: Duration = .seconds(2)
 
     private let channel: ClientChannel
     private let state = Mutex(State())
@@ -38,20 +40,26 @@ final class InterceptingConsumer: Interception {
         try await channel.call(BasicConsume(queue: queue, consumerTag: Self.tag))
     }
 
-    func end(isQueueDeleted: Bool) async -> (messages: [ReadMessage], isComplete: Bool) {
-        if !isQueueDeleted { cancel() }
-        let deadline = ContinuousClock.now + ClientChannel.queuePatience
-        while ContinuousClock.now < deadline, state.withLock({ !$0.isCancelled && !$0.hasChannelEnded }) {
-            do { try await Task.sleep(for: Self.pollInterval) } catch { break }
-        }
-        let hasWaitedInFull = ContinuousClock.now >= deadline
+    func waitForCancellation() async { await waitForEnd(atMost: Self.cancellationPatience) }
+
+    func end() async -> (messages: [ReadMessage], isComplete: Bool) {
+        if !hasEnded { cancel() }
+        await waitForEnd(atMost: ClientChannel.queuePatience)
         channel.onLoop { channel in
             channel.dropCallbacks()
             channel.ask(ChannelClose(replyCode: 200)) { _ in }
         }
-        let last = state.withLock { $0 }
-        let hasGoneQuiet = isQueueDeleted && hasWaitedInFull && !last.hasChannelEnded
-        return (last.messages, last.isCancelled || hasGoneQuiet)
+        return state.withLock { ($0.messages, $0.isCancelled) }
+    }
+
+    private var hasEnded: Bool { state.withLock { $0.isCancelled || $0.hasChannelEnded } }
+
+    /// Waits even in a cancelled task, because messages that are still on their way would be lost.
+    private func waitForEnd(atMost patience: Duration) async {
+        let deadline = ContinuousClock.now + patience
+        await Task {
+            while !hasEnded, ContinuousClock.now < deadline { try? await Task.sleep(for: Self.pollInterval) }
+        }.value
     }
 
     private func cancel() {

@@ -148,16 +148,21 @@ def test_a_rebuild_keeps_the_messages_and_bindings_and_must_be_accepted_by_name(
         place.declare("orders", kind, max_length=8, overflow="reject-publish")
 
 
+def publish_by_name(uri, **properties):
+    """Publishes one confirmed message to `orders`."""
+    with pika.BlockingConnection(pika.URLParameters(uri)) as connection:
+        channel = connection.channel()
+        channel.confirm_delivery()
+        channel.basic_publish("", "orders", b"late", pika.BasicProperties(delivery_mode=2, **properties), mandatory=True)
+
+
 def publish_before_deletion(place, relay, uri, **properties):
-    """Publishes one confirmed message to `orders` by its name, after Warren's last count of that queue."""
+    """Publishes to `orders` after Warren's last count of that queue."""
 
     def publish(verb, path):
         if verb == "DELETE" and path.split("?")[0].endswith(f"/queues/{place.vhost}/orders"):
             relay.before = lambda verb, path: None
-            with pika.BlockingConnection(pika.URLParameters(uri)) as connection:
-                channel = connection.channel()
-                channel.confirm_delivery()
-                channel.basic_publish("", "orders", b"late", pika.BasicProperties(delivery_mode=2, **properties), mandatory=True)
+            publish_by_name(uri, **properties)
 
     relay.before = publish
 
@@ -165,10 +170,24 @@ def publish_before_deletion(place, relay, uri, **properties):
 @pytest.mark.parametrize("kind", ["classic", "quorum"])
 def test_a_rebuild_keeps_a_message_that_is_confirmed_just_before_the_old_queue_is_deleted(place, relay, kind):
     sent = backlog(place, kind, max_length=20)
-    publish_before_deletion(place, relay, place.uri)
+    # RabbitMQ 4.3 gives a message without a priority the priority 4, with which it would overtake the backlog.
+    publish_before_deletion(place, relay, place.uri, priority=1)
     result = edit(place, "orders", "--max-length", "40", *ACCEPT)
     assert contents(place) == [*sent, ("", "orders", b"late")], result
     assert "rebuilt with its new arguments, 9 messages moved; 1 message arrived meanwhile" in result.stdout, result
+
+
+def test_a_rebuild_does_not_duplicate_a_message_that_reaches_the_new_quorum_queue_at_once(place, relay):
+    sent = backlog(place, "quorum", max_length=20)
+
+    def publish(verb, path):
+        if verb == "PUT" and path.endswith(f"/queues/{place.vhost}/orders"):
+            publish_by_name(place.uri, priority=1)
+
+    relay.after = publish
+    result = edit(place, "orders", "--max-length", "40", *ACCEPT)
+    assert result.returncode == 0, result
+    assert contents(place) == [("", "orders", b"late"), *sent], result
 
 
 def test_a_rebuild_saves_a_last_message_that_it_may_not_publish_to_a_file(place, relay):

@@ -117,7 +117,7 @@ package struct Conversion {
             try await declareTemporaryExchange()
             let rollbackReason = try await replaceQueue()
             // This waits until the new queue is declared, to keep the time without a queue short.
-            await rescueInterceptedMessages(isQueueDeleted: true)
+            await rescueInterceptedMessages()
             if let rollbackReason {
                 result.outcome = .rolledBack(rollbackReason)
                 try await restoreOriginalQueue()
@@ -126,7 +126,7 @@ package struct Conversion {
             try await waitForConsumersToLeave(temporary)
             try await transfer(from: temporary, to: queue)
         } catch {
-            await rescueInterceptedMessages(isQueueDeleted: true)
+            await rescueInterceptedMessages()
             result.outcome = .unfinished(error == .cancelled ? "it was stopped" : error.reason)
             return result
         }
@@ -465,14 +465,15 @@ package struct Conversion {
             try await endpoint.deleteQueue(vhost: queue.vhost, name: queue.name, ifEmpty: false, ifUnused: false)
         } catch {
             // The broker may have deleted it nevertheless, and a duplicate is better than a loss.
-            await rescueInterceptedMessages(isQueueDeleted: false)
+            await rescueInterceptedMessages()
             throw error
         }
+        await interception.waitForCancellation()
     }
 
     /// Ends the interception, if there is one, and adds its messages to the temporary queue.
-    private mutating func rescueInterceptedMessages(isQueueDeleted: Bool) async {
-        guard let outcome = await rescue?.run(isQueueDeleted: isQueueDeleted) else { return }
+    private mutating func rescueInterceptedMessages() async {
+        guard let outcome = await rescue?.run() else { return }
         rescue = nil
         result.late += outcome.rescued
         result.atRisk += outcome.atRisk

@@ -19,12 +19,10 @@ struct Rescue: Sendable {
     let mover: any QueueLocking
 
     /// Runs to its end even in a cancelled task, because the messages may exist only in this process.
-    func run(isQueueDeleted: Bool) async -> Outcome {
-        await Task { await rescue(isQueueDeleted: isQueueDeleted) }.value
-    }
+    func run() async -> Outcome { await Task { await rescue() }.value }
 
-    private func rescue(isQueueDeleted: Bool) async -> Outcome {
-        let (messages, isComplete) = await interception.end(isQueueDeleted: isQueueDeleted)
+    private func rescue() async -> Outcome {
+        let (messages, isComplete) = await interception.end()
         var outcome = Outcome(isComplete: isComplete)
         guard !messages.isEmpty else { return outcome }
         outcome.rescued = await copy(messages, to: template.target)

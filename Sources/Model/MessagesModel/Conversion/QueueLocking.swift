@@ -18,7 +18,10 @@ package protocol QueueLock: Sendable {
 
 /// A consumer that receives the messages which reach a queue just before its deletion. It acknowledges none.
 package protocol Interception: Sendable {
+    /// Waits briefly for the broker to cancel the consumer of the deleted queue. Call it before the queue is declared
+    /// again, because RabbitMQ 3.10 would otherwise attach the consumer to the new queue.
+    func waitForCancellation() async
     /// Ends the consumer, and returns what it has received. If the queue still exists, it gets these messages back.
     /// `isComplete` is false if further messages may have been on their way.
-    func end(isQueueDeleted: Bool) async -> (messages: [ReadMessage], isComplete: Bool)
+    func end() async -> (messages: [ReadMessage], isComplete: Bool)
 }
