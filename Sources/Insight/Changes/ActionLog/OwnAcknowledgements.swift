@@ -36,7 +36,9 @@ package final class OwnAcknowledgements: Sendable {
         guard let text = try? log.readNewestLines() else { return [:] }
         let decoder = JSONDecoder()
         var counts: [QueueID: [Int]] = [:]
-        for line in text.split(separator: UInt8(ascii: "\n")) {
+        // Few lines have the key, and searching for it is much quicker than decoding them.
+        let key = Data(#""acknowledged""#.utf8)
+        for line in text.split(separator: UInt8(ascii: "\n")) where line.range(of: key) != nil {
             guard let record = try? decoder.decode(ActionRecord.self, from: line) else { continue }
             guard let count = record.acknowledged, addresses.contains(Self.canonical(record.endpoint)) else { continue }
             counts[QueueID(vhost: record.vhost, name: record.name), default: []].append(count)
