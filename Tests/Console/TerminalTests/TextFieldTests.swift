@@ -62,4 +62,11 @@ struct TextFieldTests {
         #expect(frame.cursor == Frame.Cursor(column: 2, row: 0))
         for width in -1...3 { field.draw(into: &frame, column: Int.max, row: Int.min, width: width) }
     }
+
+    @Test("a long text without the focus shows its beginning, and that it is cut")
+    func withoutFocus() {
+        var frame = Frame(Size(columns: 8, rows: 1))
+        TextField(text: "abcdefgh").draw(into: &frame, column: 2, row: 0, width: 5, hasFocus: false)
+        #expect(frame.line(0) == "  abcd…" && frame.cursor == nil)
+    }
 }

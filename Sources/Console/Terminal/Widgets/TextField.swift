@@ -103,12 +103,17 @@ package struct TextField: Hashable, Sendable {
         cursor = lineStart + column
     }
 
-    /// Draws the field in one row, scrolled so that the cursor is visible. With `hasFocus`, the terminal's cursor is
-    /// moved to the field's cursor.
+    /// Draws the field in one row. With `hasFocus`, it is scrolled so that its cursor is visible, and the terminal's
+    /// cursor is moved there. Without it, a long text is cut at its end.
     package func draw(
         into frame: inout Frame, column: Int, row: Int, width: Int, style: Style = .plain, hasFocus: Bool = true
     ) {
         guard width > 0 else { return }
+        frame.fill(Rect(column: column, row: row, columns: width, rows: 1), style: style)
+        guard hasFocus else {
+            frame.put(TextWidth.cutEnd(text, width), column: column, row: row, style: style, width: width)
+            return
+        }
         let letters = characters.map(String.init)
         var firstVisible = 0
         var widthBeforeCursor = letters[..<cursor].reduce(0) { $0 + TextWidth.of($1) }
@@ -116,11 +121,10 @@ package struct TextField: Hashable, Sendable {
             widthBeforeCursor -= TextWidth.of(letters[firstVisible])
             firstVisible += 1
         }
-        frame.fill(Rect(column: column, row: row, columns: width, rows: 1), style: style)
         var textStyle = style
-        if isSelected, hasFocus { textStyle.attributes.formSymmetricDifference(.reverse) }
+        if isSelected { textStyle.attributes.formSymmetricDifference(.reverse) }
         frame.put(letters[firstVisible...].joined(), column: column, row: row, style: textStyle, width: width)
-        if hasFocus { frame.cursor = Frame.Cursor(column: Rect.clamped(column) + widthBeforeCursor, row: row) }
+        frame.cursor = Frame.Cursor(column: Rect.clamped(column) + widthBeforeCursor, row: row)
     }
 
     /// The index at which the word before the cursor begins. Spaces between that word and the cursor are skipped.
