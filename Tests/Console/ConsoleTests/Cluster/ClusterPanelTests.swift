@@ -292,6 +292,7 @@ func probe() throws {
     var running = Fixture.monitor()
     running.probe = ProbeReading(probeName, at: 60_000)
     _ = state.update(.monitor(running), at: state.now)
+    #expect(state.lines[23].contains("P stop probe"))
     guard case .reread(_, .stopProbe(probeName))? = state.press(["P"]).first else {
         Issue.record("it is not asked to stop")
         return

@@ -117,6 +117,16 @@ import WarrenTerminal
         #expect(watcher.pass(15).count == 1 && watcher.state.verdict.muted.isEmpty)
     }
 
+    @Test("the footer offers to unmute a muted problem")
+    func unmuteLabel() throws {
+        var state = try Fixture.console(columns: 200, rows: 24, panel: .diagnosis)
+        #expect(state.lines[23].contains("i mute"))
+        _ = state.press(["i", .enter])
+        let isOnMutedRow = { state.lines.contains { $0.hasPrefix("│>") && $0.contains("muted") } }
+        for _ in 0..<20 where !isOnMutedRow() { _ = state.press(["j"]) }
+        #expect(isOnMutedRow() && state.lines[23].contains("i unmute"))
+    }
+
     @Test("while the board is open a new problem of another context is told, but not those that it opened with")
     func board() throws {
         var state = try ContextFixture.board(notify: Notify())

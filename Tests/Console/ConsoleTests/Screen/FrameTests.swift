@@ -210,6 +210,19 @@ func frozen() throws {
     #expect(state.lines[0].hasSuffix("paused 0.0s"))
 }
 
+@Test("a paused console offers to resume")
+func resumeLabel() throws {
+    let paused = Fixture.monitor { $0.isPaused = true }
+    #expect(try Fixture.console(columns: 300, rows: 24, monitor: paused).lines[23].contains("z resume"))
+    #expect(try Fixture.console(columns: 300, rows: 24).lines[23].contains("z pause view"))
+}
+
+@Test("the header tells a refused login from refused messages")
+func refusedLogin() throws {
+    let monitor = Fixture.monitor { $0.status = .refused(.unauthorized("http://mq.example:15672")) }
+    #expect(try Fixture.console(monitor: monitor).lines[0].hasSuffix("✖ login refused"))
+}
+
 @Test("names with control characters cannot reach the terminal as such")
 func hostileNames() throws {
     var queue = QueueInfo(vhost: "/", name: "evil\u{1B}[2J\u{202E}\nname")
