@@ -267,6 +267,7 @@ class BusyCase(Case):
         self.write = rng.choice([None, None, ".*", "^(?!shop)", "^(?!amq)"])
         self.is_audited, self.is_live, self.has_rival, self.readdresses, self.is_fragile = (rng.random() < 0.4 for _ in range(5))
         self.counts = {key: rng.randint(1, 20) for key in KEYS[:3]}
+        self.accepts_loss = rng.random() < 0.5
 
     def build(self, place):
         place.declare("work", self.kind, dead_letter_exchange="", dead_letter_routing_key="dead")
@@ -290,7 +291,7 @@ class BusyCase(Case):
             "look": [["save", "work", place.folder / f"look {operator} {turn}"] for turn in range(2)],
             "take and restore": [["save", "work", file, "--take"], ["restore", file]] * 2,
             "move": [["move", "work", "--to", "other"]] * 2,
-            "send back": [["move", "dead", "--to-origin"]] * 2}[self.action]
+            "send back": [["move", "dead", "--to-origin", *["--accept", "lost-messages=dead"] * self.accepts_loss]] * 2}[self.action]
         return [place.messages(*words, "--yes") for words in commands]
 
 
@@ -309,7 +310,11 @@ def check_busy(case, place, _):
     assert all(result.returncode >= 0 for result in done), said
     is_unhindered = case.write in (None, ".*") and not case.has_rival and (case.readdresses or not case.is_audited)
     reports_duplicates = case.action == "convert" and case.is_live and "may be duplicated" in said
-    assert not is_unhindered or all(result.returncode == 0 for result in done) != reports_duplicates, said
+    stops_at_limit = case.action == "send back" and case.is_fragile and not case.accepts_loss
+    if is_unhindered and stops_at_limit:
+        assert all(result.returncode == 1 and "--accept lost-messages=dead reads on" in result.stdout for result in done), said
+    elif is_unhindered:
+        assert all(result.returncode == 0 for result in done) != reports_duplicates, said
 
     # Every message exists once.
     sent = {f"{key} {number}" for key, count in case.counts.items() for number in range(count)} | {body.decode() for body in publisher.confirmed}
@@ -371,7 +376,7 @@ def test_on_a_busy_broker_every_message_exists_once_and_can_be_retried(product, 
 
 @pytest.mark.long
 @pytest.mark.parametrize("product, release", [("rabbitmq", "4.3")], indirect=["release"])
-def test_a_look_at_a_poison_message_in_a_quorum_dead_letter_queue_warns_and_keeps_a_copy(place, release):
+def test_a_look_at_a_poison_message_in_a_quorum_dead_letter_queue_leaves_it_there(place, release):
     place.declare("dead", "quorum")
     place.declare("work", "quorum", dead_letter_exchange="", dead_letter_routing_key="dead")
     place.channel.basic_publish("", "work", b"poison")
@@ -379,7 +384,6 @@ def test_a_look_at_a_poison_message_in_a_quorum_dead_letter_queue_warns_and_keep
         place.channel.basic_reject(eventually(lambda: place.channel.basic_get("work")[0], "the message").delivery_tag)
     place.wait("dead", 1)
     result = place.messages("save", "dead", place.folder / "file", "--yes")
-    print(result.stderr, result.stdout)
-    (copy,) = place.folder.glob("warren/copies/*/*")
-    assert "exceed the delivery limit of 20, it is dropped" in result.stderr and str(copy) in result.stdout, result
-    assert saved(copy) == {"poison"} and place.ready("dead") == 0
+    assert result.returncode == 0 and saved(place.folder / "file") == {"poison"}, result
+    assert [body for _, _, body in place.take("dead")] == [b"poison"], result
+    assert not place.api("GET", "policies") and not list(place.folder.glob("warren/copies/*/*")), result
