@@ -43,6 +43,13 @@ struct WordsTests {
         #expect(watch.verdict.notes.map(\.problem.cause.summary) == ["no consumer: 80 ready"])
     }
 
+    @Test("a queue with dead letters that nobody has read yet is not said to be a delay queue")
+    func unreadWithDeadLetters() throws {
+        let watch = try Watch(minutes: 6) { $0.queue("jobs", ["x-dead-letter-exchange": ""], ready: 6) }
+        let summaries = watch.verdict.alarms.map(\.problem.cause.summary)
+        #expect(summaries.contains { $0.hasPrefix("no consumer: 6 ready; if it is a delay queue, ") })
+    }
+
     @Test("a later run takes the acknowledgements of Warren's moves for no consumer's", arguments: [8, 20, 28])
     func earlierMoves(acked: Int) throws {
         var watch = Watch()

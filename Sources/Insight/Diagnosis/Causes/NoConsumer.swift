@@ -76,8 +76,7 @@ struct NoConsumer: ProblemRule {
         if wasConsumed { return "its consumers have been gone for \(unattendedSeconds.asAge): \(backlog)" }
         if let displacement { return "no messages leave it: \(displacement.clause); \(backlog)" }
         if mayBeDelayQueue {
-            return
-                "no consumer, and nothing expires: a first message with a long TTL may hold back the others; \(backlog)"
+            return "no consumer: \(backlog); if it is a delay queue, a long TTL at its head may hold back the others"
         }
         return growthPerSecond > 0 ? "nothing reads it, and it keeps filling: \(backlog)" : "no consumer: \(backlog)"
     }
