@@ -121,7 +121,13 @@ extension QueuesCommand {
         private func edit(of queue: EditableQueue) throws(Failure) -> QueueEdit {
             guard !request.texts.isEmpty else { throw Failure("name a setting, such as --max-length 1000", .usage) }
             do { return try QueueEdit(queue, request) } catch {
-                throw Failure("\(error.setting.rawValue): \(error.text)", error.isOfValue ? .usage : .no)
+                let status: ExitStatus =
+                    switch error.kind {
+                    case .wrongValue: .usage
+                    case .obstacle: .no
+                    case .missingRight: .notPermitted
+                    }
+                throw Failure("\(error.setting.rawValue): \(error.text)", status)
             }
         }
     }

@@ -218,6 +218,13 @@ def test_a_later_check_does_not_take_warren_s_own_reading_for_a_consumer(place, 
     assert problem["severity"] == "info" and "have been gone" not in json.dumps(problem), problem
 
 
+def test_an_edit_that_needs_a_policy_exits_with_77_for_a_user_who_may_not_set_one(place):
+    place.declare("orders", "classic")
+    place.log_in_as_operator()
+    result = edit(place, "orders", "--max-length", "20", "--yes")
+    assert result.returncode == 77 and "requires the policymaker tag" in result.stderr, result
+
+
 def test_an_edit_that_changes_nothing_says_so(place):
     place.declare("orders", "classic", max_length=20)
     result = edit(place, "orders", "--max-length", "20", "--yes")

@@ -130,7 +130,8 @@ package struct QueueEdit: Hashable, Sendable {
         let changedSettings = changes.map(\.setting).filter { definition[$0.rawValue] != oldDefinition[$0.rawValue] }
         guard let firstSetting = changedSettings.first else { return }
         guard queue.broker.hasPolicies, queue.broker.user?.has(.policymaker) != false else {
-            throw Problem(firstSetting, obstacle: "this is set by a policy, which requires the policymaker tag")
+            throw Problem(
+                firstSetting, "this is set by a policy, which requires the policymaker tag", kind: .missingRight)
         }
         changesSharedPolicy = queue.sharedPolicy != nil && request.editsSharedPolicy
         detachedFrom = changesSharedPolicy ? nil : queue.sharedPolicy

@@ -14,22 +14,20 @@ package enum QueueSetting: String, CaseIterable, Sendable {
 
     /// A value that cannot be used, or a change that cannot be made.
     package struct Problem: Error {
+        package enum Kind: Sendable { case wrongValue, obstacle, missingRight }
+
         package let setting: QueueSetting
         package let text: String
-        /// Whether the value itself is wrong, rather than the broker's state in the way.
-        package let isOfValue: Bool
+        package let kind: Kind
 
-        init(_ setting: QueueSetting, _ text: String) {
+        init(_ setting: QueueSetting, _ text: String, kind: Kind = .wrongValue) {
             self.setting = setting
             self.text = text
-            isOfValue = true
+            self.kind = kind
         }
 
-        init(_ setting: QueueSetting, obstacle: String) {
-            self.setting = setting
-            text = obstacle
-            isOfValue = false
-        }
+        /// A problem of the broker's state, with a value that is valid.
+        init(_ setting: QueueSetting, obstacle: String) { self.init(setting, obstacle, kind: .obstacle) }
     }
 
     /// How users write the default exchange, whose name is empty.
