@@ -13,7 +13,7 @@ enum Main {
         let parsedCommand: any ParsableCommand
         do {
             try WarrenCommand.checkSubcommands(in: CommandLine.arguments.dropFirst())
-            parsedCommand = try parseNamedSubcommand() ?? parseWholeLine()
+            parsedCommand = try parse()
             try (parsedCommand as? any LoggingCommand)?.startLog()
         } catch {
             end(with: error)
@@ -33,19 +33,41 @@ enum Main {
         if opensScreen { commandEnded.wait() } else { runDispatchMain(until: commandEnded) }
     }
 
-    /// Parses a line that begins with the names of a subcommand, which is much quicker than to go through all commands. Nil
-    /// for any other line, and for help and mistakes, whose texts need the whole tree.
-    private static func parseNamedSubcommand() -> (any ParsableCommand)? {
+    /// The subcommand whose names begin the command line, and the words after them. Nil for the console, and for a
+    /// group of commands.
+    private static var namedSubcommand: (type: any ParsableCommand.Type, arguments: [String])? {
         var command: any ParsableCommand.Type = WarrenCommand.self
         var arguments = CommandLine.arguments.dropFirst()
         while let child = command.configuration.subcommands.first(where: { $0.name == arguments.first }) {
             command = child
             arguments.removeFirst()
         }
-        guard command.configuration.subcommands.isEmpty, command != ConsoleCommand.self,
-            let parsed = try? command.parseAsRoot(Array(arguments)), type(of: parsed) == command
-        else { return nil }
-        return parsed
+        guard command.configuration.subcommands.isEmpty, command != ConsoleCommand.self else { return nil }
+        return (command, Array(arguments))
+    }
+
+    /// Parses the command line. A subcommand that is named first parses it alone, which is much quicker than to go
+    /// through all commands. Help and the version need the whole tree.
+    private static func parse() throws -> any ParsableCommand {
+        guard let (command, arguments) = namedSubcommand else { return try parseWholeLine() }
+        let ownResult = Result { try command.parseAsRoot(arguments) }
+        if case .success(let parsed) = ownResult, type(of: parsed) == command { return parsed }
+        do {
+            return try parseWholeLine()
+        } catch {
+            // `WarrenCommand` shares many options, and would answer a mistake in one of them with its own usage.
+            guard isMistake(error), case .failure(let ownError) = ownResult, isMistake(ownError) else { throw error }
+            throw usageFailure(command.message(for: ownError), of: command)
+        }
+    }
+
+    private static func isMistake(_ error: any Error) -> Bool {
+        WarrenCommand.exitCode(for: error) == .validationFailure
+    }
+
+    private static func usageFailure(_ reason: String, of command: any ParsableCommand.Type) -> Failure {
+        let path = subcommandPath(to: command, below: WarrenCommand.self) ?? []
+        return Failure("\(reason)\nSee 'warren \(path.joined(separator: " ")) --help'.", .usage)
     }
 
     private static func parseWholeLine() throws -> any ParsableCommand {
@@ -72,7 +94,7 @@ enum Main {
                 refusal = command.message(for: error)
             }
         }
-        throw Failure("\(refusal)\nSee 'warren \(path.joined(separator: " ")) --help'.", .usage)
+        throw usageFailure(refusal, of: command)
     }
 
     /// The command line without the subcommand's names. The same word may also be an option's value, so there is

@@ -121,6 +121,20 @@ def test_every_command_follows_the_same_rules(binary, warren, broker, tmp_path):
     assert ready(broker, "orders") == 3
 
 
+@pytest.mark.parametrize(
+    "line, reason",
+    [
+        ("serve --sync never", "'always' and 'os'"),
+        ("serve --nodes 9", "--nodes 9: use 1 to 7"),
+        ("replay --context shop --vhost billing", "Unknown option '--vhost'"),
+    ],
+)
+def test_a_mistake_in_a_shared_option_points_to_the_help_of_its_own_command(warren, line, reason):
+    done = warren(*line.split())
+    assert done.returncode == 2 and reason in done.stderr, done
+    assert done.stderr.endswith(f"See 'warren {line.split()[0]} --help'.\n"), done
+
+
 def test_every_command_that_only_reads_takes_the_same_broker_by_default(warren, tmp_path):
     """In a network of its own, so that no real broker on that port is asked."""
     if run("unshare", "-rn", "true").returncode != 0:
