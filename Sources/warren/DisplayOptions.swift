@@ -9,7 +9,7 @@ struct DisplayOptions: ParsableArguments {
     @Flag(name: .customLong("read-only"), help: "Refuse all changes to the broker.")
     var isReadOnly = false
 
-    @Option(help: ArgumentHelp("Refresh interval; at least 5 s for a remote broker.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("0.5 to 60; lists over HTTP take at least 5.", valueName: "seconds"))
     var refresh: Double?
 
     @Option(

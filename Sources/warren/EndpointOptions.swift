@@ -28,8 +28,7 @@ struct EndpointOptions: ParsableArguments {
 
     @OptionGroup var contextOption: ContextOption
 
-    @Option(
-        help: ArgumentHelp("Only this vhost; defaults to the context's vhost.", valueName: "name"))
+    @Option(help: ArgumentHelp("Only this vhost.", valueName: "name"))
     var vhost: String?
 
     @OptionGroup var login: LoginOptions

@@ -4,7 +4,7 @@ import WarrenConfig
 
 /// A user and its password: the login at a remote broker, or an administrator of the broker in this process.
 struct LoginOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("User to log in as; serve adds it as an administrator.", valueName: "name"))
+    @Option(help: ArgumentHelp("User to log in as.", valueName: "name"))
     var user: String?
 
     @Option(help: ArgumentHelp("File with the password on its first line.", valueName: "file"), completion: .file())

@@ -80,7 +80,7 @@ struct QueuesCommand: Subcommand {
             commandName: "declare", abstract: "Declare queues.",
             usage: "warren queues declare [<options>] <address> <queue> ...",
             discussion:
-                "A queue that exists with the same settings is left as it is. It asks first only if a new queue would change where messages go."
+                "A queue that exists with the same settings is left as it is. It asks first only if a new queue would change where messages go, or could lose them."
         )
         static let helpPage = HelpPage(
             examples: [

@@ -38,7 +38,7 @@ import WarrenManagementModel
             ),
             (
                 .forbidden("vhost 'team'", tagNeeded: nil),
-                "access to vhost 'team' requires permissions in that vhost"
+                "access to vhost 'team' requires a permission that the user lacks in that vhost"
             ),
             (.notFound("vhost 'team'"), "vhost 'team' does not exist, or is not visible to this user"),
             (

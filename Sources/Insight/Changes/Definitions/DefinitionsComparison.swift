@@ -80,7 +80,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         }
         if someItemsLackVhost, request.vhost == nil {
             throw .notBegun(
-                "the comparison", reason: "\(request.source.name) lists no vhosts; choose the vhost to compare")
+                "the comparison", reason: "\(request.source.name) names no vhost; choose one, in a shell with --vhost")
         }
     }
 

@@ -57,7 +57,7 @@ package struct NewQueue: Sendable {
         let type = options.type ?? types.first { $0.rawValue == defaultType } ?? .classic
         guard types.contains(type) else {
             throw Problem(
-                field: .type, text: "this broker has \(types.map(\.rawValue).joined(separator: " and ")) queues")
+                field: .type, text: "this broker has only these types: \(Figures.some(types.map(\.rawValue)))")
         }
         try Self.check(options, for: type)
         self.type = type

@@ -98,7 +98,7 @@ extension EndpointError: CustomStringConvertible {
             case .forbidden(let resource, let tag?):
                 "access to \(resource) requires the '\(tag)' tag"
             case .forbidden(let resource, nil):
-                "access to \(resource) requires permissions in that vhost"
+                "access to \(resource) requires a permission that the user lacks in that vhost"
             case .notFound(let resource):
                 "\(resource) does not exist, or is not visible to this user"
             case .refused(let resource, let reason):
