@@ -165,8 +165,9 @@ def test_a_publisher_whose_exchange_is_gone_is_a_problem_of_the_broker(new_rabbi
 def test_warrens_own_broker_shows_what_short_connections_lose(new_warren, new_place):
     place = new_place(new_warren("--metrics-port", "0").start())
     problems = problems_while_publishing(place, "", "typo")
-    assert problems.get("unroutable") == "critical" and "missing-exchange" not in problems
-    assert problems_while_publishing(place, "gone", "orders").get("missing-exchange") == "warning"
+    assert problems.get("unroutable") == "critical" and not {"missing-exchange", "client-refused"} & problems.keys()
+    # This broker reports whom it refuses, which explains the missing exchange.
+    assert problems_while_publishing(place, "gone", "orders").get("client-refused") == "warning"
 
 
 @contextlib.contextmanager
