@@ -198,7 +198,7 @@ def test_a_queue_is_declared_as_by_the_form(warren, broker):
     assert warren(*words).stdout.startswith("declare jobs: accepted; applications must declare it with ")
     arguments = broker.api("GET", "queues/%2F/jobs")[1]["arguments"]
     assert arguments["x-overflow"] == "reject-publish" and arguments["x-dead-letter-routing-key"] == "jobs.dlq"
-    for options, reason in [(["--type=quorum", "--transient"], "always durable"), (["--type=fast"], "classic and quorum"),
+    for options, reason in [(["--type=quorum", "--transient"], "always durable"), (["--type=fast"], "only these types: classic, quorum"),
                             (["--argument=x-max-lenght=5"], "Did you mean x-max-length")]:
         done = warren("queues", "declare", broker.url(), "other", *options)
         assert done.returncode == 2 and reason in done.stderr, done

@@ -121,10 +121,10 @@ import WarrenTerminal
     func unmuteLabel() throws {
         var state = try Fixture.console(columns: 200, rows: 24, panel: .diagnosis)
         #expect(state.lines[23].contains("i mute"))
-        _ = state.press(["i", .enter])
-        let isOnMutedRow = { state.lines.contains { $0.hasPrefix("│>") && $0.contains("muted") } }
-        for _ in 0..<20 where !isOnMutedRow() { _ = state.press(["j"]) }
-        #expect(isOnMutedRow() && state.lines[23].contains("i unmute"))
+        // The muted problem moves down, to just above the only note.
+        _ = state.press(["i", .enter, "G", "k"])
+        #expect(state.lines.contains { $0.contains(">payments") && $0.contains("muted") })
+        #expect(state.lines[23].contains("i unmute"))
     }
 
     @Test("while the board is open a new problem of another context is told, but not those that it opened with")
