@@ -51,13 +51,11 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
         return seconds
     }
 
-    func validate() throws {
-        if (source == nil) == (context.name == nil) {
-            throw ValidationError("specify one of FILE, ADDRESS and --context NAME")
-        }
-    }
-
     func run() async throws {
+        // In `validate`, this would hide an unknown option, whose value the parser takes for the source.
+        if (source == nil) == (context.name == nil) {
+            throw Failure("specify one of FILE, ADDRESS and --context NAME", .usage)
+        }
         guard let source else { return try printReport(onFirstOf: [context.name].compactMap { $0 }) }
         let isAddress = Operands.isAddress(source) && !FileManager.default.fileExists(atPath: source)
         guard isAddress else { return try await replay(source) }
