@@ -186,8 +186,8 @@ def test_a_rebuild_does_not_duplicate_a_message_that_reaches_the_new_quorum_queu
 
     relay.after = publish
     result = edit(place, "orders", "--max-length", "40", *ACCEPT)
-    assert result.returncode == 0, result
     assert contents(place) == [("", "orders", b"late"), *sent], result
+    assert "rebuilt with its new arguments, 8 messages moved; 1 message arrived meanwhile" in result.stdout, result
 
 
 def test_a_rebuild_saves_a_last_message_that_it_may_not_publish_to_a_file(place, relay):
