@@ -9,7 +9,7 @@ struct DisplayOptions: ParsableArguments {
     @Flag(name: .customLong("read-only"), help: "Refuse all changes to the broker.")
     var isReadOnly = false
 
-    @Option(help: ArgumentHelp("0.5 to 60; lists over HTTP take at least 5.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("Refresh interval; at least 5 s for lists over HTTP.", valueName: "seconds"))
     var refresh: Double?
 
     @Option(
