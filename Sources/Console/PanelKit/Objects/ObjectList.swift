@@ -37,6 +37,8 @@ package struct ObjectList: Sendable {
     package var isUnfolded = false
     /// How many rows are left out because they are ``Row/isFoldable``.
     package private(set) var foldedCount = 0
+    /// Whether the arranger has merged some rows into others.
+    package private(set) var hasMergedRows = false
     /// The order of the rows; nil if they are in the order of the broker.
     package var order: ListOrder?
     /// The object that is open in detail, which need not be listed.
@@ -105,6 +107,7 @@ package struct ObjectList: Sendable {
         if frozen, listing.scope(state) != nil {
             refreshRowsInPlace(from: allRows)
         } else {
+            hasMergedRows = allRows.count < loaded.count
             (rows, undecidedCount, filterError) = listing.passing(allRows, preview ?? filter)
             sortRows(listing, state.monitor)
             foldRows(if: mayHideRows && !isUnfolded)

@@ -145,13 +145,9 @@ struct QueuePager: ListArranger {
         return parts
     }
 
-    private func hasFoldedRows(_ state: any PanelContext) -> Bool {
-        state.list.rows.contains { $0.queueRow?.family != nil }
-    }
-
     /// Says which key lists the queues that are folded into other rows, if there are any.
     private func foldParts(_ state: any PanelContext) -> [(String, ThemeRole)] {
-        guard hasFoldedRows(state) else { return [] }
+        guard state.list.hasMergedRows else { return [] }
         let minColumnsForLongHint = 100
         let queues =
             state.panelSize.columns < minColumnsForLongHint ? "them all" : "the retry and dead-letter queues too"
@@ -165,7 +161,7 @@ struct QueuePager: ListArranger {
         if scope.isWhole {
             // If the console applies the filter itself, the broker's count is too high, so count the rows instead.
             let count = filtersLocally(state) ? state.list.rows.count : scope.filtered
-            let rows = hasFoldedRows(state) ? " in \(state.list.rows.count.counting("row"))" : ""
+            let rows = state.list.hasMergedRows ? " in \(state.list.rows.count.counting("row"))" : ""
             return [(state.list.panel.count(count, of: scope.total) + rows, .title)]
         }
         let firstRow = (page.page - 1) * page.pageSize + 1
