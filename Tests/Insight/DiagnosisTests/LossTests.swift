@@ -159,6 +159,36 @@ struct LossTests {
         #expect(watch.summary == "lost 120 messages: matched no binding; the loss stopped 3m ago")
     }
 
+    @Test("a loss that has stopped stays with its exchange, although a queue later refuses the messages of another")
+    func stoppedLossKeepsItsExchange() throws {
+        let watch = try Watch(minutes: 6) {
+            let lost = min($0.time, 120)
+            let refused = 4 * min(max(0, $0.time - 240), 60)
+            $0.consumed("orders", acked: 5 * $0.time - lost)
+            $0.consumed("invoices", acked: 4 * $0.time - refused)
+            $0.exchange("shop", to: ["orders"], in: 5 * $0.time, out: 5 * $0.time - lost)
+            $0.exchange("billing", to: ["invoices"], in: 4 * $0.time, out: 4 * $0.time - refused)
+            $0.vhostCounts = ["drop_unroutable": lost]
+        }
+        #expect(watch.raised.allSatisfy { $0.hasSuffix("unroutable shop") })
+        #expect(watch.alarms == ["warning unroutable shop"])
+        #expect(watch.verdict.balance?.rows.map(\.count) == [120])
+    }
+
+    @Test("two exchanges that have stopped losing messages each keep their own count")
+    func twoStoppedLosses() throws {
+        let watch = try Watch(minutes: 6) {
+            let lost = min($0.time, 128)
+            $0.consumed("orders", acked: 5 * $0.time - 3 * lost)
+            $0.consumed("invoices", acked: 4 * $0.time - lost)
+            $0.exchange("shop", to: ["orders"], in: 5 * $0.time, out: 5 * $0.time - 3 * lost)
+            $0.exchange("billing", to: ["invoices"], in: 4 * $0.time, out: 4 * $0.time - lost)
+            $0.vhostCounts = ["drop_unroutable": 4 * lost]
+        }
+        let rows = try #require(watch.verdict.balance?.rows)
+        #expect(rows.map { "\($0.place.name) \($0.count)" } == ["shop 384", "billing 128"])
+    }
+
     @Test("a purge of a dead-letter queue is no loss, however busy its source is", arguments: [1, 3, 5, 8, 12, 30])
     func purgedDeadLetters(acksPerSecond: Int) throws {
         let watch = try Watch(minutes: 6) {

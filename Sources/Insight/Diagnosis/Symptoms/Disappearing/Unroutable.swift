@@ -161,11 +161,17 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     /// Returns a detection for each exchange that loses messages, or one for the vhost if no exchange can be blamed.
     /// Each exchange is a separate problem, so that muting one does not hide another.
     private static func attribute(_ loss: Loss, _ facts: Facts) -> [Detection] {
-        let requiredSuspects = loss.requiredSuspects
-        let worstSuspect = loss.worstSuspect
-        let leakingSuspects = requiredSuspects.filter { suspect in
-            suspect.exchange.info.id == worstSuspect?.exchange.info.id
-                || losesSteadily(suspect, facts)
+        let blamed = blamedExchanges(in: loss.vhost.info.name, facts)
+        // Once a loss has stopped, no other exchange can take the blame. One that routes fewer messages than it
+        // receives then has another reason, such as a queue that is down or full.
+        let isSettled = loss.pause != nil && !blamed.isEmpty
+        let candidates = loss.requiredSuspects.filter { suspect in
+            !isSettled || blamed.contains { $0.id == suspect.exchange.info.id }
+        }
+        let worstID = loss.worstSuspect?.exchange.info.id
+        let leakingSuspects = candidates.filter { suspect in
+            if isSettled { return suspect.unroutedRate > 0 }
+            return suspect.exchange.info.id == worstID || losesSteadily(suspect, facts)
         }
         if leakingSuspects.count > 1 {
             // A channel's counters do not say which exchange it publishes to, so no clients can be named.
@@ -174,8 +180,8 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
             }
         }
         // If no exchange shows the loss in its own counters, but only one can be at fault, that one is blamed.
-        let onlyCandidate = requiredSuspects.count == 1 ? requiredSuspects[0] : nil
-        let blamedID = blamedExchange(in: loss.vhost.info.name, facts)?.id
+        let onlyCandidate = candidates.count == 1 ? candidates[0] : nil
+        let blamedID = blamed.first?.id
         // One burst in another exchange's counters does not take the blame from it.
         let leader = leakingSuspects.first {
             blamedID == nil || $0.exchange.info.id == blamedID || losesSteadily($0, facts)
@@ -184,15 +190,15 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         // The vhost's counter and the culprit's may disagree. Report the higher rate.
         let unintendedRateInVhost = loss.rate - loss.intendedRate
         let perSecond = max(unintendedRateInVhost, culprit?.unroutedRate ?? 0)
-        let exchange = culprit?.exchange.info ?? blamedExchange(in: loss.vhost.info.name, facts)
+        let exchange = culprit?.exchange.info ?? blamed.first
         return [detection(of: loss, at: exchange, perSecond: perSecond, namesClients: true, facts)]
     }
 
-    /// The exchange of an open problem. A small loss shows in its counters only now and then, and it stays at fault in
-    /// between.
-    private static func blamedExchange(in vhost: String, _ facts: Facts) -> ExchangeInfo? {
+    /// The exchanges of the open problems. A small loss shows in an exchange's counters only now and then, and it stays
+    /// at fault in between.
+    private static func blamedExchanges(in vhost: String, _ facts: Facts) -> [ExchangeInfo] {
         let subjects = facts.openSubjects(of: kind).filter { $0.type == .exchange && $0.vhost.exact == vhost.exact }
-        return subjects.map(\.id).min().flatMap { facts.observed.exchanges[$0]?.info }
+        return subjects.map(\.id).sorted().compactMap { facts.observed.exchanges[$0]?.info }
     }
 
     /// Describes the loss at one exchange, or in the whole vhost if `exchange` is nil. It is critical if the messages
@@ -223,7 +229,8 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         cause.share = inflow > 0 && loss.pause == nil ? min(1, max(0, perSecond) / inflow) : nil
         // The vhost's counter may include the messages of other exchanges.
         let ownShare = perSecond >= loss.rate ? 1 : max(0, perSecond) / loss.rate
-        cause.lostCount = Int(ownShare * Double(loss.counter.change(over: Balance.span)))
+        let ownCount = ownShare * Double(loss.counter.change(over: Balance.span))
+        cause.lostCount = Int(ownCount.rounded())
         let boundQueues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
             BrokerObject.queue($0.destinationID)
         }
