@@ -72,7 +72,9 @@ struct SideEffectTests {
             }
             return queue
         }
-        func exchanges(_ request: ListRequest) -> Page<ExchangeInfo> { Page(whole: exchangeList) }
+        func exchanges(_ request: ListRequest) -> Page<ExchangeInfo> {
+            request.page(of: exchangeList, name: \.name, vhost: \.vhost)
+        }
         func bindings(_ scope: BindingScope) -> [BindingInfo] {
             #expect(mayListAllBindings || scope != .all(vhost: "/"))
             return bindingList.filter {
@@ -363,6 +365,15 @@ struct SideEffectTests {
                 "These queues lose their dead-letter exchange, so dead letters are dropped: jobs.",
                 "Exchanges lose their alternate exchange, and drop unroutable messages: front.",
             ])
+    }
+
+    @Test("deleting an exchange warns of its publishers, also if a page of other exchanges has its name in theirs")
+    func publishersBehindSimilarNames() async throws {
+        var events = exchange("events")
+        events.publishIn = Measured(1_000, rate: 820)
+        let broker = Broker(exchangeList: (0..<500).map { exchange("app-\($0).events") } + [events])
+        let radius = try await ChangeOrder.deleteExchange(id("events")).readConsequences(PlanSource(broker)).get()
+        #expect(radius.describe("now").contains { $0.hasPrefix("It receives 820 messages/s.") })
     }
 
     @Test("a publish follows the policy that holds now, while the statistics still name the former one")

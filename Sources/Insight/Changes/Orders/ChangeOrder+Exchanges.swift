@@ -26,8 +26,11 @@ extension ChangeOrder {
                     throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
                 }
                 // Only a list has the rate that shows whether the exchange has publishers.
-                let page = try await source.endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
-                return .deleting(exchange: page.items.first { $0.id == id }, effects: effects)
+                let similar = try await Pager.readAll("exchanges", id: \.id) { page, size throws(EndpointError) in
+                    try await source.endpoint.exchanges(
+                        ListRequest(page: page, pageSize: size, nameFilter: id.name, vhost: id.vhost))
+                }
+                return .deleting(exchange: similar.items.first { $0.id == id }, effects: effects)
             },
             perform: { clients throws(EndpointError) in
                 try await clients.endpoint.deleteExchange(vhost: id.vhost, name: id.name, ifUnused: false)
