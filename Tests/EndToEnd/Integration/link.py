@@ -164,6 +164,22 @@ class HeldBackSettlements(Wire):
             target.sendall(self.held.pop(target, b""))
 
 
+class LostCancellations(Wire):
+    """Drops each `basic.cancel` with which the broker tells a consumer that its queue is gone."""
+
+    CANCEL = re.compile(rb"\x01.{6}\x00\x3c\x00\x1e[^\xce]+\xce", re.DOTALL)
+
+    def __init__(self, port: int) -> None:
+        super().__init__(port, speed=1e9)
+        self.dropped = 0
+
+    def pass_on(self, data: bytes, target: socket.socket, is_from_broker: bool) -> None:
+        if is_from_broker:
+            data, count = self.CANCEL.subn(b"", data)
+            self.dropped += count
+        target.sendall(data)
+
+
 class Tap(Wire):
     """Calls `before` with the class and the method of each method frame, just before it passes in either direction."""
 

@@ -3,13 +3,16 @@
 import json
 import signal
 import subprocess
+import threading
 
 import pika
 import pytest
 
 from brokers import eventually, tethered
+from link import LostCancellations, Tap
 from test_convert import Relay
 
+BASIC_CANCEL = (60, 30)
 ACCEPT = ["--accept", "refused-declarations", "--yes"]
 LIMITS = {"max-length": 10, "overflow": "reject-publish"}
 pytestmark = pytest.mark.parametrize(
@@ -188,6 +191,40 @@ def test_a_rebuild_does_not_duplicate_a_message_that_reaches_the_new_quorum_queu
     result = edit(place, "orders", "--max-length", "40", *ACCEPT)
     assert contents(place) == [("", "orders", b"late"), *sent], result
     assert "rebuilt with its new arguments, 8 messages moved; 1 message arrived meanwhile" in result.stdout, result
+
+
+def test_a_rebuild_declares_the_new_queue_only_after_the_consumer_of_the_old_one_is_cancelled(place, relay):
+    """RabbitMQ 3.10 would attach that consumer to the new queue."""
+    backlog(place, "quorum", max_length=20)
+    events, is_declared = [], threading.Event()
+
+    def note_request(verb, path):
+        if verb in ("PUT", "DELETE") and path.split("?")[0].endswith(f"/queues/{place.vhost}/orders"):
+            events.append(verb)
+            if verb == "PUT":
+                is_declared.set()
+
+    def delay_cancellation(method):
+        if method == BASIC_CANCEL and events == ["DELETE"]:
+            is_declared.wait(0.5)
+            events.append("cancelled")
+
+    relay.before = note_request
+    with Tap(place.broker.ports["amqp"][0], delay_cancellation) as tap:
+        place.configure(amqp=tap.uri)
+        result = edit(place, "orders", "--max-length", "40", *ACCEPT)
+    assert result.returncode == 0 and events == ["DELETE", "cancelled", "PUT"], result
+
+
+def test_a_rebuild_keeps_the_last_message_although_the_broker_s_cancellation_does_not_arrive(place, relay):
+    sent = backlog(place, "quorum", max_length=20)
+    publish_before_deletion(place, relay, place.uri, priority=1)
+    with LostCancellations(place.broker.ports["amqp"][0]) as wire:
+        place.configure(amqp=wire.uri)
+        result = edit(place, "orders", "--max-length", "40", *ACCEPT)
+    assert wire.dropped == 1
+    assert contents(place) == [*sent, ("", "orders", b"late")], result
+    assert result.stdout.endswith("9 messages moved; 1 message arrived meanwhile and may be duplicated or out of order\n"), result
 
 
 def test_a_rebuild_saves_a_last_message_that_it_may_not_publish_to_a_file(place, relay):
