@@ -160,6 +160,17 @@ struct LifeTests {
         #expect(watch.verdict.balance?.totals?.lost == 0 && watch.verdict.balance?.totals?.unaccounted ?? 0 > 200)
     }
 
+    @Test("the node's count proves no loss if it is only some seconds ahead of a queue that lets many messages expire")
+    func countAheadOfBusyQueue() throws {
+        let watch = try Watch(minutes: 9) {
+            let secondsBehind = $0.time < 100 ? 0 : 10
+            briefJobs(&$0)
+            $0.queue("heartbeats", ["x-message-ttl": 1_000, "x-max-length": 1], unread: 30 * ($0.time - secondsBehind))
+            $0.count([.expired: 30 * $0.time])
+        }
+        #expect(watch.raised.isEmpty && watch.verdict.balance?.totals?.lost == 0)
+    }
+
     @Test("although channels have closed, a full queue or the node's count proves a loss", arguments: [true, false])
     func witnesses(isFull: Bool) throws {
         let watch = try Watch(minutes: 9) {

@@ -54,9 +54,12 @@ extension QueueFacts {
             cause == .expired || cause == .overflowed ? sample.unread : sample.discarded
         }
         let others = facts.queues.filter { $0.id != id && $0.canDrop(cause) }
-        let ofOthers = others.map { wasWatched ? $0.history.rise(in: period, of: missing) : missing($0.latest) }
-        let unexplained = Double(counted - ofOthers.filter { $0 > 0 }.reduce(0, +))
-        guard unexplained >= needed else { return false }
+        let ofOthersInPeriod = others.reduce(0) { $0 + max(0, $1.history.rise(in: period, of: missing)) }
+        let ofOthers = wasWatched ? ofOthersInPeriod : others.reduce(0) { $0 + max(0, missing($1.latest)) }
+        let unexplained = Double(counted - ofOthers)
+        // The figures of the other queues depend on the timing too, so a small rest beside large ones proves nothing.
+        let errorOfOthers = (1 - Self.minCountedShare) * Double(ofOthersInPeriod)
+        guard unexplained - errorOfOthers >= needed else { return false }
         return wasWatched || Double(missing(latest)) >= Self.minShareOfTotal * unexplained
     }
 
