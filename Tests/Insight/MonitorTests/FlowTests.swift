@@ -54,6 +54,14 @@ import WarrenReports
         }
     }
 
+    /// The consumers of these queues waited for 64.4 and 44.5 seconds.
+    @Test("a pause goes on while a node that has thawed delivers to clients that have left, and nothing is finished")
+    func falseStart() throws {
+        let log = try log("false-start")
+        #expect(log.deliveryPauses(of: id("payments.1")).map(\.length) == [60_000])
+        #expect(log.deliveryPauses(of: id("mail.us.1")).map(\.length) == [45_000])
+    }
+
     @Test("a busy queue whose clients stay away after a failure has had no traffic", arguments: [true, false])
     func silence(wasBusy: Bool) {
         var flow = QueueFlow(id: id("orders"))

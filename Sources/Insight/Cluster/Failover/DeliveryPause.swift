@@ -91,7 +91,9 @@ extension QueueFlow {
         func isFalseStart(_ index: Int, _ sample: Sample) -> Bool {
             let followsReturn = returns.contains { (Self.start(of: index) - $0).magnitude <= FlowWatch.reportingDelay }
             guard followsReturn else { return false }
-            let next = (1...Self.maxFalseStartSteps).compactMap { samples[index + $0] }.first { !$0.isMoving }
+            let hasBacklogGrown = sample.depth > samples[index - 1]?.depth ?? sample.depth
+            if sample.finished == 0, hasBacklogGrown { return true }
+            let next = (1...Self.maxFalseStartSteps).compactMap { samples[index + $0] }.first { $0.finished == 0 }
             return next?.depth ?? 0 > sample.depth
         }
         let runs = steps.split { index, sample in
