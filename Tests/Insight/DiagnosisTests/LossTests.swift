@@ -213,6 +213,17 @@ struct LossTests {
         #expect(watch.alarms == ["critical unroutable shop"] && watch.verdict.balance?.rows.map(\.count) == [40])
     }
 
+    @Test("unroutable messages are not said to have stopped at the moment of their second burst")
+    func secondBurst() throws {
+        var watch = Watch()
+        try watch.pass(150) {
+            let lost = $0.time < 100 ? 0 : $0.time < 140 ? 30 : 60
+            $0.exchange("shop", in: lost, out: 0)
+            $0.vhostCounts = ["drop_unroutable": lost]
+        }
+        #expect(watch.alarms == ["critical unroutable shop"])
+    }
+
     @Test("the drops of a queue whose dead-letter exchange does not exist are reported once")
     func missingDeadLetterExchange() throws {
         let watch = try Watch(minutes: 4) {

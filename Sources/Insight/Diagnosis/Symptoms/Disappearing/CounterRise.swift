@@ -18,10 +18,12 @@ struct CounterRise {
         window = min(Balance.span, course.end - course.start)
         isSteady = false
         // A single burst may have come before its exchange or binding, as when an application starts.
-        continues = course.count > 2 * tolerated && course.duration >= facts.patience && facts.continues(course)
+        let hasJustGrown = course.pause < facts.periods.recent
+        let minDuration = hasJustGrown ? facts.periods.recent : facts.patience
+        continues = course.count > 2 * tolerated && course.duration >= minDuration && facts.continues(course)
         sinceLastGrowth = course.pause
         // The next readings will tell whether a loss that has only just begun goes on.
-        let isUndecided = course.duration < facts.periods.recent && course.pause < facts.periods.recent
+        let isUndecided = hasJustGrown && course.duration < minDuration
         if isUndecided { return nil }
     }
 }
