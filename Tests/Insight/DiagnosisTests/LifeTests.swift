@@ -249,6 +249,31 @@ struct LifeTests {
         #expect(watch.alarms == [])
     }
 
+    @Test(
+        "after a restart, a vhost's loss becomes that of its exchange, unless the counters have begun anew",
+        arguments: [false, true])
+    func exchangeFoundAfterRestart(areCountersReset: Bool) throws {
+        var watch = try Watch(minutes: 2) {
+            $0.vhostCounts = ["drop_unroutable": $0.time]
+            $0.start(at: -9_000)
+        }
+        let kept = areCountersReset ? 0 : 120
+        // Without figures of this exchange, nothing tells whether the messages are dropped on purpose.
+        try watch.pass(60) {
+            $0.exchange("later", "x-delayed-message")
+            $0.vhostCounts = ["drop_unroutable": kept]
+            $0.start(at: 115)
+        }
+        #expect(watch.alarms == ["warning unroutable /"])
+        try watch.pass(120) {
+            let lost = $0.time - 180
+            $0.exchange("shop", in: lost, out: 0)
+            $0.vhostCounts = ["drop_unroutable": kept + lost]
+            $0.start(at: 115)
+        }
+        #expect(watch.alarms == ["critical unroutable shop"] + (areCountersReset ? ["warning unroutable /"] : []))
+    }
+
     @Test("a new queue that is deleted long before it would expire has lost nothing")
     func deletedBeforeExpiry() throws {
         let watch = try Watch(minutes: 4) {

@@ -40,9 +40,7 @@ struct LossLedger: Sendable, Codable {
                 stoppedAt: problem.stoppedAt ?? facts.now)
         }
         // The loss of a vhost has become that of an exchange once the exchange at fault is found.
-        let placed = found.filter { $0.key.subject.type == .exchange }.map {
-            Problem.Key(kind: $0.key.kind, subject: BrokerObject(.vhost, $0.key.subject.vhost))
-        }
+        let placed = found.compactMap(\.key.vaguer)
         let recent = losses.filter { (0..<Balance.span).contains(facts.now - $0.stoppedAt) && !placed.contains($0.key) }
         losses = (found + recent).uniqued(on: \.key.subject)
     }
@@ -52,8 +50,9 @@ struct LossLedger: Sendable, Codable {
         guard !losses.isEmpty, facts.observed.identity.successor == nil, !facts.observed.identity.isInDoubt else {
             return []
         }
-        let losing = Set(found.filter { Self.keeps($0.key.kind, $0.severity) }.map(\.key.subject))
-        return losses.filter { !losing.contains($0.key.subject) && hasLostCounters($0, facts) }.map { entry in
+        let foundLosses = found.filter { Self.keeps($0.key.kind, $0.severity) }
+        let unseen = losses.filter { loss in !foundLosses.contains { $0.covers(loss, now: facts.now) } }
+        return unseen.filter { hasLostCounters($0, facts) }.map { entry in
             var loss = entry
             loss.age = facts.now - entry.stoppedAt
             let detection = Detection(
@@ -78,6 +77,15 @@ struct LossLedger: Sendable, Codable {
         }
         let isDeleted = subject.type == .queue && facts.has(.queues) && facts.observed.queues[subject.id] == nil
         return hasRestarted || isDeleted
+    }
+}
+
+extension Detection {
+    /// Whether this has the subject of a loss, or has found its exchange with counters that reach back to it.
+    fileprivate func covers(_ loss: PastLoss, now: Seconds) -> Bool {
+        if key.subject == loss.key.subject { return true }
+        let countedFor = chart?.timeline.span ?? 0
+        return key.vaguer == loss.key && countedFor >= now - loss.stoppedAt
     }
 }
 

@@ -288,7 +288,7 @@ extension Problem {
 
 extension Problem.Key {
     /// The key that the same problem has until the exchange at fault is found.
-    fileprivate var vaguer: Self? {
+    var vaguer: Self? {
         subject.type == .exchange ? Self(kind: kind, subject: BrokerObject(.vhost, subject.vhost)) : nil
     }
 }
