@@ -217,7 +217,8 @@ struct LossTests {
     func secondBurst() throws {
         var watch = Watch()
         try watch.pass(150) {
-            let lost = $0.time < 100 ? 0 : $0.time < 140 ? 30 : 60
+            let now = $0.time
+            let lost = 30 * [100, 140].count { $0 <= now }
             $0.exchange("shop", in: lost, out: 0)
             $0.vhostCounts = ["drop_unroutable": lost]
         }
