@@ -33,6 +33,9 @@ struct Rivalry: Sendable {
     }
 
     mutating func record(_ responder: Responder, at now: Seconds) {
+        // A member that has lost its data lists only itself. It is a stray node of its cluster, and no rival.
+        let isListedByCluster = turns.contains { responder.nodes.isStrictSubset(of: $0.responder.nodes) }
+        if responder.nodes.count == 1, isListedByCluster { return }
         if let last = turns.last, !responder.isAnotherCluster(than: last.responder) {
             turns[turns.count - 1].responder = responder
             return

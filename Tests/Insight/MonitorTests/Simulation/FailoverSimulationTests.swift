@@ -33,6 +33,11 @@ func memberBehindBalancer() throws {
     try failoverSimulation(seed: 1_230)
 }
 
+@Test("two members that have lost their data are not taken for two brokers behind the load balancer")
+func straysBehindBalancer() throws {
+    try failoverSimulation(seed: 424)
+}
+
 @Test("a repaired link is not shown as cut for longer because the last answer that showed the cut was slow")
 func slowReportOfCutLink() throws {
     try failoverSimulation(seed: 678)
