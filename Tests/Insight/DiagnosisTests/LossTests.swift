@@ -159,11 +159,13 @@ struct LossTests {
         #expect(watch.summary == "lost 120 messages: matched no binding; the loss stopped 3m ago")
     }
 
-    @Test("a loss that has stopped stays with its exchange, although a queue later refuses the messages of another")
-    func stoppedLossKeepsItsExchange() throws {
+    @Test(
+        "a loss stays with its exchange, although a queue refuses the messages of another, before or after its end",
+        arguments: [0, 60, 110, 120, 130, 240])
+    func lossKeepsItsExchange(refusedFrom: Int) throws {
         let watch = try Watch(minutes: 6) {
             let lost = min($0.time, 120)
-            let refused = 4 * min(max(0, $0.time - 240), 60)
+            let refused = 4 * min(max(0, $0.time - refusedFrom), 60)
             $0.consumed("orders", acked: 5 * $0.time - lost)
             $0.consumed("invoices", acked: 4 * $0.time - refused)
             $0.exchange("shop", to: ["orders"], in: 5 * $0.time, out: 5 * $0.time - lost)
@@ -173,6 +175,31 @@ struct LossTests {
         #expect(watch.raised.allSatisfy { $0.hasSuffix("unroutable shop") })
         #expect(watch.alarms == ["warning unroutable shop"])
         #expect(watch.verdict.balance?.rows.map(\.count) == [120])
+    }
+
+    @Test("between two bursts of unroutable messages, an exchange whose queue refuses messages is not blamed")
+    func refusalsBetweenBursts() throws {
+        let watch = try Watch(minutes: 7) {
+            let lost = 50 * min($0.time / 100, 3)
+            let refused = min(max(0, $0.time - 330), 60)
+            $0.consumed("invoices", acked: 4 * $0.time - refused)
+            $0.exchange("shop", in: lost, out: 0)
+            $0.exchange("billing", to: ["invoices"], in: 4 * $0.time, out: 4 * $0.time - refused)
+            $0.vhostCounts = ["drop_unroutable": lost]
+        }
+        #expect(watch.raised.allSatisfy { $0.hasSuffix("unroutable shop") })
+        #expect(watch.verdict.balance?.rows.map(\.count) == [150])
+    }
+
+    @Test("an exchange that begins to lose few messages is named beside one that has long lost many")
+    func smallLossBesideLargeOne() throws {
+        let watch = try Watch(minutes: 4) {
+            let lost = max(0, $0.time - 120)
+            $0.exchange("shop", in: 100 * $0.time, out: 0)
+            $0.exchange("billing", in: lost, out: 0)
+            $0.vhostCounts = ["drop_unroutable": 100 * $0.time + lost]
+        }
+        #expect(watch.alarms.sorted() == ["critical unroutable billing", "critical unroutable shop"])
     }
 
     @Test("two exchanges that have stopped losing messages each keep their own count")

@@ -13,7 +13,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     static let explains: Set<Problem.Kind> = [.silentPublisher, .lostBinding]
 
     /// This many messages may be published before their binding exists, for example when an application starts.
-    private static let toleratedMessages = 4
+    static let toleratedMessages = 4
     /// The minimum share of a vhost's unintended unroutable messages that an exchange must account for to be blamed.
     private static let blamedShare = 1.0 / 3
     /// If some exchanges drop messages on purpose, a loss is reported only if it exceeds this multiple of their drop
@@ -72,14 +72,6 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         }
     }
 
-    /// An exchange that receives messages, and how many of them per second it does not route.
-    private struct Suspect {
-        let exchange: Exchange
-        let unroutedRate: Double
-        /// Whether the exchange may drop messages on purpose.
-        let isOptional: Bool
-    }
-
     static func find(in facts: Facts) -> [Detection] {
         facts.observed.vhosts.values.flatMap { detections(in: $0, facts) }
     }
@@ -102,12 +94,13 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
             facts.observed.traits.has(.countsRepliesAsDropped) && exchanges.contains(where: \.isLeakingDefault)
         let mayBeHarmless = mayBeReplies || (witnesses.isEmpty && exchanges.contains { isOptional($0.info, facts) })
         if !rise.continues, mayBeHarmless { return [] }
+        let counts = VhostCounts(unroutable: counter, blamed: blamedExchanges(in: name, facts), lag: facts.lag)
         let loss = Loss(
             vhost: vhost, counter: counter, rate: counter.rate(over: window), window: window,
-            suspects: suspects(among: witnesses, over: window, facts),
+            suspects: suspects(among: witnesses, in: counts, over: window, facts),
             pause: rise.continues ? nil : rise.sinceLastGrowth)
         guard showsInVhost(loss, exchanges: exchanges, facts) || showsInExchange(loss, facts) else { return [] }
-        return attribute(loss, facts)
+        return attribute(loss, blamed: counts.blamed.map(\.info), facts)
     }
 
     /// Whether the loss can be reported yet. Finding the exchange at fault takes two readings of each exchange. If the
@@ -124,10 +117,12 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     }
 
     /// The exchanges that have received messages in the window, starting with the one that fails to route the most.
-    private static func suspects(among exchanges: [Exchange], over window: Seconds, _ facts: Facts) -> [Suspect] {
+    private static func suspects(
+        among exchanges: [Exchange], in vhost: VhostCounts, over window: Seconds, _ facts: Facts
+    ) -> [Suspect] {
         let activeExchanges = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }
         var suspects = activeExchanges.map {
-            Suspect(exchange: $0, unroutedRate: $0.unrouted.rate(over: window), isOptional: isOptional($0.info, facts))
+            Suspect($0, isOptional: isOptional($0.info, facts), in: vhost, over: window, facts)
         }
         suspects.sort { ($0.unroutedRate, $0.exchange.info.id) > ($1.unroutedRate, $1.exchange.info.id) }
         return suspects
@@ -155,15 +150,13 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         guard let suspect = loss.worstSuspect else { return false }
         let exceedsSamplingError = suspect.unroutedRate > intendedMargin.ofExchange * loss.intendedRate
         let hasEnoughHistory = suspect.exchange.history.span >= facts.periods.recent
-        return losesSteadily(suspect, facts) && exceedsSamplingError && hasEnoughHistory
+        return suspect.losesSteadily && exceedsSamplingError && hasEnoughHistory
     }
 
     /// Returns a detection for each exchange that loses messages, or one for the vhost if no exchange can be blamed.
     /// Each exchange is a separate problem, so that muting one does not hide another.
-    private static func attribute(_ loss: Loss, _ facts: Facts) -> [Detection] {
-        let blamed = blamedExchanges(in: loss.vhost.info.name, facts)
-        // Once a loss has stopped, no other exchange can take the blame. One that routes fewer messages than it
-        // receives then has another reason, such as a queue that is down or full.
+    private static func attribute(_ loss: Loss, blamed: [ExchangeInfo], _ facts: Facts) -> [Detection] {
+        // Once a loss has stopped, it stays with the exchanges that were blamed for it.
         let isSettled = loss.pause != nil && !blamed.isEmpty
         let candidates = loss.requiredSuspects.filter { suspect in
             !isSettled || blamed.contains { $0.id == suspect.exchange.info.id }
@@ -171,7 +164,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         let worstID = loss.worstSuspect?.exchange.info.id
         let leakingSuspects = candidates.filter { suspect in
             if isSettled { return suspect.unroutedRate > 0 }
-            return suspect.exchange.info.id == worstID || losesSteadily(suspect, facts)
+            return suspect.exchange.info.id == worstID || suspect.losesSteadily
         }
         if leakingSuspects.count > 1 {
             // A channel's counters do not say which exchange it publishes to, so no clients can be named.
@@ -183,9 +176,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         let onlyCandidate = candidates.count == 1 ? candidates[0] : nil
         let blamedID = blamed.first?.id
         // One burst in another exchange's counters does not take the blame from it.
-        let leader = leakingSuspects.first {
-            blamedID == nil || $0.exchange.info.id == blamedID || losesSteadily($0, facts)
-        }
+        let leader = leakingSuspects.first { blamedID == nil || $0.exchange.info.id == blamedID || $0.losesSteadily }
         let culprit = leader ?? onlyCandidate
         // The vhost's counter and the culprit's may disagree. Report the higher rate.
         let unintendedRateInVhost = loss.rate - loss.intendedRate
@@ -196,9 +187,9 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
 
     /// The exchanges of the open problems. A small loss shows in an exchange's counters only now and then, and it stays
     /// at fault in between.
-    private static func blamedExchanges(in vhost: String, _ facts: Facts) -> [ExchangeInfo] {
+    private static func blamedExchanges(in vhost: String, _ facts: Facts) -> [Exchange] {
         let subjects = facts.openSubjects(of: kind).filter { $0.type == .exchange && $0.vhost.exact == vhost.exact }
-        return subjects.map(\.id).sorted().compactMap { facts.observed.exchanges[$0]?.info }
+        return subjects.map(\.id).sorted().compactMap { facts.observed.exchanges[$0] }
     }
 
     /// Describes the loss at one exchange, or in the whole vhost if `exchange` is nil. It is critical if the messages
@@ -258,7 +249,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
             $0.binding.sourceID == exchange.id && facts.observed.queues[$0.binding.destinationID] != nil
         }
         // The exchange's own count is needed if others lose messages too.
-        let isOnlyLeak = loss.suspects.count { $0.isOptional || losesSteadily($0, facts) } <= 1
+        let isOnlyLeak = loss.suspects.count { $0.isOptional || $0.losesSteadily } <= 1
         let ownCounter = isOnlyLeak ? counter : facts.observed.exchanges[exchange.id]?.unrouted ?? counter
         let earlierBindings = (facts.problem(kind, of: .exchange(exchange.id))?.cause as? Self)?.origin?.bindings ?? []
         for unbinding in candidates {
@@ -315,11 +306,6 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
             $0.history.map(\.unroutable).change(over: facts.patience) > 0
         }
         return vhostsWithLosses.map { Doubt(subject: BrokerObject(.vhost, $0.info.name), lists: [.exchanges]) }
-    }
-
-    /// Whether the exchange's own counters show that it keeps receiving more messages than it routes.
-    private static func losesSteadily(_ suspect: Suspect, _ facts: Facts) -> Bool {
-        facts.steadyRate(of: suspect.exchange.unrouted, slack: { _ in toleratedMessages }) != nil
     }
 
     /// Whether the exchanges have been read only once, so that their rates are not known yet.
@@ -386,12 +372,6 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
 extension Tracked<ExchangeInfo> {
     /// Whether this is the default exchange, and it has routed fewer messages than it received.
     fileprivate var isLeakingDefault: Bool { info.name.isEmpty && unrouted.last ?? 0 > 0 }
-
-    /// Rises with each message that the exchange routes to no queue. Unless the broker counts those, it falls when a
-    /// message is routed to several queues, which can hide a loss.
-    fileprivate var unrouted: Timeline<Int> {
-        info.unroutable == nil ? history.map { $0.published - $0.accepted } : history.map(\.dropped)
-    }
 }
 
 extension Facts {
