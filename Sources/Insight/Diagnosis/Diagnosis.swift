@@ -140,7 +140,7 @@ package struct Diagnosis: Sendable {
         let found = Self.withoutExplainedSymptoms(applicable, facts)
         let pastLosses = lossLedger.detections(beside: found, facts)
         log.update(with: (found + pastLosses).worstFirst, changes: changes.confirmed, facts)
-        lossLedger.update(from: log, facts)
+        lossLedger.update(from: log, beside: found, facts)
         requests = DetailRequest.all(facts)
         queueUses = findsQueueUses ? facts.queueUses : [:]
         let possiblyUnusedQueues = queueUses.filter { $0.value == .awaitsHistory }.keys.sorted()

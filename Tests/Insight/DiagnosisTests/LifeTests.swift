@@ -274,6 +274,36 @@ struct LifeTests {
         #expect(watch.alarms == ["critical unroutable shop"] + (areCountersReset ? ["warning unroutable /"] : []))
     }
 
+    @Test("a vhost's loss from before a restart stays, although an exchange begins to lose at once")
+    func exchangeLosesAtRestart() throws {
+        var watch = try Watch(minutes: 2) {
+            $0.vhostCounts = ["drop_unroutable": $0.time]
+            $0.start(at: -9_000)
+        }
+        try watch.pass(120) {
+            let lost = $0.time - 120
+            $0.exchange("shop", in: lost, out: 0)
+            $0.vhostCounts = ["drop_unroutable": lost]
+            $0.start(at: 115)
+        }
+        #expect(watch.alarms == ["critical unroutable shop", "warning unroutable /"])
+    }
+
+    @Test("drops that turn out to be intended are not kept as a loss, if they began with their node")
+    func firstStartIsNoRestart() throws {
+        var watch = try Watch(minutes: 2) {
+            $0.vhostCounts = ["drop_unroutable": $0.time]
+            $0.start(at: 2)
+        }
+        #expect(watch.alarms == ["warning unroutable /"])
+        try watch.pass(120) {
+            $0.exchange("later", "x-delayed-message", in: $0.time, out: 0)
+            $0.vhostCounts = ["drop_unroutable": $0.time]
+            $0.start(at: 2)
+        }
+        #expect(watch.alarms == [])
+    }
+
     @Test("a new queue that is deleted long before it would expire has lost nothing")
     func deletedBeforeExpiry() throws {
         let watch = try Watch(minutes: 4) {

@@ -28,8 +28,8 @@ struct LossLedger: Sendable, Codable {
         }
     }
 
-    /// Notes the losses that the rules have just found.
-    mutating func update(from log: ProblemLog, _ facts: Facts) {
+    /// Notes the losses that the rules have just found. `detections` are those of the rules.
+    mutating func update(from log: ProblemLog, beside detections: [Detection], _ facts: Facts) {
         let rows = Dictionary(grouping: log.balance?.rows ?? [], by: \.place)
         let found = log.open.compactMap { problem -> PastLoss? in
             guard Self.keeps(problem.kind, problem.severity), problem.seenAt == facts.now,
@@ -39,10 +39,10 @@ struct LossLedger: Sendable, Codable {
                 key: problem.key, lostCount: row.count, how: row.how, beganAt: problem.begin,
                 stoppedAt: problem.stoppedAt ?? facts.now)
         }
-        // The loss of a vhost has become that of an exchange once the exchange at fault is found.
-        let placed = found.compactMap(\.key.vaguer)
-        let recent = losses.filter { (0..<Balance.span).contains(facts.now - $0.stoppedAt) && !placed.contains($0.key) }
-        losses = (found + recent).uniqued(on: \.key.subject)
+        let foundLosses = detections.filter { Self.keeps($0.key.kind, $0.severity) }
+        let recent = losses.filter { (0..<Balance.span).contains(facts.now - $0.stoppedAt) }
+        let unplaced = recent.filter { loss in !foundLosses.contains { $0.places(loss, now: facts.now) } }
+        losses = (found + unplaced).uniqued(on: \.key.subject)
     }
 
     /// A detection for each loss that nothing on the broker shows any more. `found` are those of the rules.
@@ -51,7 +51,9 @@ struct LossLedger: Sendable, Codable {
             return []
         }
         let foundLosses = found.filter { Self.keeps($0.key.kind, $0.severity) }
-        let unseen = losses.filter { loss in !foundLosses.contains { $0.covers(loss, now: facts.now) } }
+        let unseen = losses.filter { loss in
+            !foundLosses.contains { $0.key.subject == loss.key.subject || $0.places(loss, now: facts.now) }
+        }
         return unseen.filter { hasLostCounters($0, facts) }.map { entry in
             var loss = entry
             loss.age = facts.now - entry.stoppedAt
@@ -72,8 +74,9 @@ struct LossLedger: Sendable, Codable {
         // Until the clearing time is over, a rule may find that the loss goes on.
         let age = facts.now - loss.stoppedAt
         guard age >= facts.clearingTime, age < Balance.span, facts.showsVhost(of: subject) else { return false }
+        // A loss that begins with its node can seem to be older than the node, by one lag.
         let hasRestarted = facts.observed.resources.values.contains {
-            $0.lifetime.map { $0.lowerBound > loss.beganAt } == true
+            $0.lifetime.map { $0.lowerBound > loss.beganAt + facts.lag } == true
         }
         let isDeleted = subject.type == .queue && facts.has(.queues) && facts.observed.queues[subject.id] == nil
         return hasRestarted || isDeleted
@@ -81,9 +84,8 @@ struct LossLedger: Sendable, Codable {
 }
 
 extension Detection {
-    /// Whether this has the subject of a loss, or has found its exchange with counters that reach back to it.
-    fileprivate func covers(_ loss: PastLoss, now: Seconds) -> Bool {
-        if key.subject == loss.key.subject { return true }
+    /// Whether this has found the exchange of a vhost's loss, with counters that reach back to that loss.
+    fileprivate func places(_ loss: PastLoss, now: Seconds) -> Bool {
         let countedFor = chart?.timeline.span ?? 0
         return key.vaguer == loss.key && countedFor >= now - loss.stoppedAt
     }
