@@ -28,7 +28,10 @@ final class ListedSource: MoveSource {
 
     var isExhausted: Bool { state.value.supplied == messages.count }
 
-    func begin(for run: MoveRun) async throws(ClientError) { try await holder?.queue.unacked.awaitProof() }
+    func begin(for run: MoveRun) async throws(ClientError) {
+        try await holder?.queue.unacked.awaitProof()
+        await holder?.check()
+    }
 
     func supply(_ run: MoveRun) {
         // If the hold has failed, the broker has requeued the messages, so publishing any more would duplicate them.

@@ -195,7 +195,9 @@ final class QueueHold: MessageSource, MessageMoving {
         reading?.cancel()
         await reading?.value
         let movePlan = try await MovePlan.read(order, at: endpoint)
-        let holder = Holder(queue: queue) { [self] in contents.withLock { $0.failure ?? $0.overdueReason } }
+        let holder = Holder(
+            queue: queue, check: { [self] in if let doubt = await queue.doubtAboutHold() { fail(doubt) } },
+            obstacle: { [self] in contents.withLock { $0.failure ?? $0.overdueReason } })
         var tally = try await mover.run(movePlan, at: endpoint, holder: holder, to: nil, report: report)
         guard order.remainder > 0, tally.problem == nil, !Task.isCancelled else { return tally }
         if let reason = contents.withLock({ $0.status.stopReason }) {

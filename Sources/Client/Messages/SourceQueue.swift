@@ -113,6 +113,22 @@ final class SourceQueue: Sendable {
         return keptBytes < HoldStatus.maxBytes ? nil : "at most \(HoldStatus.maxBytes >> 20) MiB can be held"
     }
 
+    /// Why the deliveries may no longer be held, although their channel is open; nil if nothing suggests that.
+    func doubtAboutHold() async -> String? {
+        guard plan.source?.mayRequeueUnnoticed == true else { return nil }
+        let heldCount = unacked.count
+        do throws(EndpointError) {
+            let info = try await endpoint.queue(vhost: plan.order.from.vhost, name: name)
+            guard let unackedCount = info.messagesUnacknowledged else {
+                return "the queue does not say whether its messages are still held; read it again"
+            }
+            guard unackedCount < heldCount else { return nil }
+            return "the broker has put the messages back, because a node was silent; read the queue again"
+        } catch {
+            return "it is unknown whether the messages are still held: \(error.message)"
+        }
+    }
+
     /// Removes messages from the queue.
     func acknowledge(_ tag: UInt64, multiple: Bool) {
         safety.markAcknowledged(tag, multiple: multiple)
@@ -161,6 +177,8 @@ final class SourceQueue: Sendable {
 /// The queue through which listed messages are acknowledged, because its channel holds them.
 struct Holder: Sendable {
     let queue: SourceQueue
+    /// Called just before the first of them is moved. What it finds becomes the ``obstacle``.
+    var check: @Sendable () async -> Void = {}
     /// Why no more of them may be moved; nil while they may.
     var obstacle: @Sendable () -> String? = { nil }
 }

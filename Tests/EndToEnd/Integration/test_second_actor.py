@@ -344,3 +344,26 @@ def test_every_message_that_the_verb_did_not_name_is_still_there(broker, cases, 
     failures = [each for each in results if isinstance(each, str)]
     print(dict(collections.Counter(word for each in results if isinstance(each, set) for word in each)))
     assert not failures, f"{len(failures)} of {len(results)} cases failed:\n" + "\n".join(failures[:20])
+
+
+def test_held_messages_that_the_broker_has_taken_back_from_a_paused_node_are_not_sent_back(cluster, new_place):
+    place = new_place(cluster)
+    with pika.BlockingConnection(pika.URLParameters(cluster.uri(place.vhost, 2))) as connection:
+        connection.channel().queue_declare("dead", durable=True, arguments={"x-queue-type": "quorum"})
+    place.declare("work", "classic", dead_letter_exchange="", dead_letter_routing_key="dead")
+    place.publish("work", 30)
+    place.read("work", 30, then="reject")
+    place.wait("dead", 30)
+    place.configure(amqp=f"amqp://127.0.0.1:{cluster.ports['amqp'][0]}")
+    with Console(place.folder, place.binary, "messages", "move", "dead", "--to-origin", "--context", place.vhost) as move:
+        move.read_until("[y/N]")
+        cluster.pause([0])
+        with pika.BlockingConnection(pika.URLParameters(cluster.uri(place.vhost, 2))) as connection:
+            channel = connection.channel()
+            eventually(lambda: channel.queue_declare("dead", passive=True).method.message_count == 30, "the requeue")
+        cluster.resume([0])
+        move.press("y\n")
+        move.read_until("the broker has put the messages back")
+        assert move.status() == 1
+    place.reconnect()
+    assert (place.ready("dead"), place.ready("work")) == (30, 0)
