@@ -191,6 +191,31 @@ struct LossTests {
         #expect(watch.verdict.balance?.rows.map(\.count) == [150])
     }
 
+    @Test(
+        "the only exchange whose counter still rises after a node has left does not take the blame",
+        arguments: [0, 10])
+    func countersLeaveWithNode(fall: Int) throws {
+        let watch = try Watch(minutes: 3) {
+            let hasLeft = $0.time > 120
+            let counted = hasLeft ? 120 - fall : $0.time
+            $0.nodes.append(NodeReport(Scene.node("mq-2"), state: hasLeft ? .stopped : .running))
+            $0.exchange("shop", in: counted, out: 0)
+            $0.exchange("", in: 4 * $0.time, out: 4 * $0.time)
+            $0.vhostCounts = ["drop_unroutable": $0.time]
+        }
+        #expect(watch.raised.filter { $0.contains("unroutable") } == ["critical unroutable shop"])
+    }
+
+    @Test("the only busy exchange is not blamed for a loss that began after the exchanges were read")
+    func exchangesReadBeforeLoss() throws {
+        var watch = try Watch(minutes: 2) { $0.exchange("", in: 4 * $0.time, out: 4 * $0.time) }
+        try watch.pass(50) {
+            $0.skipped = [.exchanges]
+            $0.vhostCounts = ["drop_unroutable": $0.time - 120]
+        }
+        #expect(watch.alarms == ["warning unroutable /"])
+    }
+
     @Test("an exchange that begins to lose few messages is named beside one that has long lost many")
     func smallLossBesideLargeOne() throws {
         let watch = try Watch(minutes: 4) {

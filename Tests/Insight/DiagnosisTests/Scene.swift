@@ -29,6 +29,8 @@ struct Scene {
     var policies: [PolicyInfo] = []
     /// They replace the empty lists that a scene has otherwise, and may be failures.
     var readings: [Reading] = []
+    /// The lists that are not read at this look.
+    var skipped: [Source] = []
     private var queues: [Fields] = []
     private var exchanges: [Fields] = [
         ["vhost": "/", "name": "", "type": "direct", "message_stats": .object(["publish_in": 0])]
@@ -235,7 +237,8 @@ struct Scene {
             if case .resources = reading { return nil }
             return reading.source
         }
-        return own.filter { !replaced.contains($0.source) } + readings + [
+        let omitted = replaced + skipped
+        return own.filter { !omitted.contains($0.source) } + readings + [
             clusterID.map(Reading.clusterID) ?? .unanswered(.clusterID)
         ]
     }

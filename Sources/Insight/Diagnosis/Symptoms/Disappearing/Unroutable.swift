@@ -57,6 +57,8 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         let window: Seconds
         /// The exchanges that receive messages, starting with the one that fails to route the most.
         let suspects: [Suspect]
+        /// Whether no other exchange can be at fault.
+        let hasAllSuspects: Bool
         /// See ``Unroutable/pause``.
         let pause: Seconds?
 
@@ -98,6 +100,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         let loss = Loss(
             vhost: vhost, counter: counter, rate: counter.rate(over: window), window: window,
             suspects: suspects(among: witnesses, in: counts, over: window, facts),
+            hasAllSuspects: counts.rulesOutIdle(exchanges, over: window, facts),
             pause: rise.continues ? nil : rise.sinceLastGrowth)
         guard showsInVhost(loss, exchanges: exchanges, facts) || showsInExchange(loss, facts) else { return [] }
         return attribute(loss, blamed: counts.blamed.map(\.info), facts)
@@ -173,7 +176,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
             }
         }
         // If no exchange shows the loss in its own counters, but only one can be at fault, that one is blamed.
-        let onlyCandidate = candidates.count == 1 ? candidates[0] : nil
+        let onlyCandidate = loss.hasAllSuspects && candidates.count == 1 ? candidates[0] : nil
         let blamedID = blamed.first?.id
         // One burst in another exchange's counters does not take the blame from it.
         let leader = leakingSuspects.first { blamedID == nil || $0.exchange.info.id == blamedID || $0.losesSteadily }

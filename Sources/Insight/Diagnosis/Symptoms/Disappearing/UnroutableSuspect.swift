@@ -37,6 +37,20 @@ extension Unroutable {
         let blamed: [Tracked<ExchangeInfo>]
         let lag: Seconds
 
+        /// Whether an exchange whose counters stood still can be ruled out. It can only if they were read during the
+        /// loss, and have not left with a node.
+        func rulesOutIdle(_ exchanges: [Tracked<ExchangeInfo>], over window: Seconds, _ facts: Facts) -> Bool {
+            guard let listedAt = exchanges.map(\.history.end).min() else { return false }
+            let age = max(0, unroutable.end - listedAt)
+            let wereReadDuringLoss = unroutable.change(over: age + window) > unroutable.change(over: age + lag)
+            let areComparable = facts.stableFor >= age + window
+            // After a fall, a history stands still until its counter has caught up.
+            let hasFallen = exchanges.contains {
+                ($0.info.publishIn?.value).asCount < $0.history.last?.published ?? 0
+            }
+            return wereReadDuringLoss && areComparable && !hasFallen
+        }
+
         /// Whether the exchange has failed to route far more messages than can have been unroutable in the same time.
         fileprivate func isExceeded(by exchange: Tracked<ExchangeInfo>, over period: Seconds) -> Bool {
             let unrouted = exchange.unrouted
