@@ -123,7 +123,8 @@ final class SourceQueue: Sendable {
                 return "the queue does not say whether its messages are still held; read it again"
             }
             guard unackedCount < heldCount else { return nil }
-            return "the broker has put the messages back, because a node was silent; read the queue again"
+            return "the broker has put the messages back while a node was silent, and their order may have changed; "
+                + "read the queue again"
         } catch {
             return "it is unknown whether the messages are still held: \(error.message)"
         }

@@ -27,6 +27,7 @@ from place import Place
 from terminal import Console
 
 MAX_PAUSE_SECONDS = 12
+SILENCE_OF_LOST_NODE_SECONDS = 3
 # A count that has grown by no more than this does not change the question.
 TOLERATED_GROWTH = 1.25
 BODY_BYTES, TRANSFER_SECONDS, HANDSHAKE_BYTES = 300, 2, 1_500
@@ -357,13 +358,12 @@ def test_held_messages_that_the_broker_has_taken_back_from_a_paused_node_are_not
     place.configure(amqp=f"amqp://127.0.0.1:{cluster.ports['amqp'][0]}")
     with Console(place.folder, place.binary, "messages", "move", "dead", "--to-origin", "--context", place.vhost) as move:
         move.read_until("[y/N]")
-        cluster.pause([0])
-        with pika.BlockingConnection(pika.URLParameters(cluster.uri(place.vhost, 2))) as connection:
-            channel = connection.channel()
-            eventually(lambda: channel.queue_declare("dead", passive=True).method.message_count == 30, "the requeue")
-        cluster.resume([0])
+        # Two nodes that wake up together are a majority, so they keep their connections.
+        cluster.pause([0, 1])
+        time.sleep(SILENCE_OF_LOST_NODE_SECONDS + 1)
+        cluster.resume([0, 1])
+        place.wait("dead", 30)
         move.press("y\n")
         move.read_until("the broker has put the messages back")
         assert move.status() == 1
-    place.reconnect()
     assert (place.ready("dead"), place.ready("work")) == (30, 0)
