@@ -9,6 +9,7 @@ A failure names its case; `--seed CASE --rounds 1` replays it.
 import collections
 import concurrent.futures
 import contextlib
+import itertools
 import json
 import random
 import re
@@ -295,10 +296,19 @@ def settled_counts(broker, runs, report_seconds):
         # The second list is more recent, but has no counts of streams.
         queues = [each for query in ("columns=vhost,name,messages", "disable_stats=true&enable_queue_totals=true") for each in broker.api("GET", f"queues?{query}")[1]]
         readings.append({(each["vhost"], each["name"]): each["messages"] for each in queues if each["vhost"] in vhosts and "messages" in each})
-        return readings[-1] == readings[-2] and len(readings[-1]) == 2 * len(SIDES) * len(runs)
+        return not unsettled()
 
-    vhosts, readings = {run.place.vhost for run in runs}, [None]
-    eventually(is_settled, "settled counts")
+    def unsettled():
+        """The last two counts of each queue that still changes, is missing or should not be there."""
+        counts = {key: [reading.get(key) for reading in readings[-2:]] for key in {*expected, *readings[-1]}}
+        return {key: pair for key, pair in counts.items() if key not in expected or None in pair or pair[0] != pair[1]}
+
+    vhosts, readings = {run.place.vhost: run.case for run in runs}, [{}]
+    expected = set(itertools.product(vhosts, [*SIDES, *(f"{side}.dead" for side in SIDES)]))
+    try:
+        eventually(is_settled, "settled counts")
+    except TimeoutError as error:
+        raise TimeoutError("\n".join([str(error), *(f"{name}: {pair} in {vhosts[vhost]}" for (vhost, name), pair in unsettled().items())])) from None
     return readings[-1]
 
 
