@@ -191,13 +191,12 @@ struct LossTests {
         #expect(watch.verdict.balance?.rows.map(\.count) == [150])
     }
 
-    @Test(
-        "the only exchange whose counter still rises after a node has left does not take the blame",
-        arguments: [0, 10])
-    func countersLeaveWithNode(fall: Int) throws {
-        let watch = try Watch(minutes: 3) {
+    @Test("the only exchange whose counter rises just after a node has left does not take the blame")
+    func countersLeaveWithNode() throws {
+        let watch = try Watch(minutes: 5) {
             let hasLeft = $0.time > 120
-            let counted = hasLeft ? 120 - fall : $0.time
+            // What the node has counted is gone, and its clients take a while to return.
+            let counted = hasLeft ? max(110, $0.time - 60) : $0.time
             $0.nodes.append(NodeReport(Scene.node("mq-2"), state: hasLeft ? .stopped : .running))
             $0.exchange("shop", in: counted, out: 0)
             $0.exchange("", in: 4 * $0.time, out: 4 * $0.time)
@@ -227,18 +226,31 @@ struct LossTests {
         #expect(watch.alarms.sorted() == ["critical unroutable billing", "critical unroutable shop"])
     }
 
-    @Test("two exchanges that have stopped losing messages each keep their own count")
-    func twoStoppedLosses() throws {
+    @Test("an exchange that begins to lose is named beside a losing one whose queue also refuses messages")
+    func lossBesideRefusals() throws {
+        let watch = try Watch(minutes: 5) {
+            let refused = 20 * max(0, $0.time - 100)
+            let lost = max(0, $0.time - 180)
+            $0.exchange("shop", in: 30 * $0.time, out: 29 * $0.time - refused)
+            $0.exchange("billing", in: lost, out: 0)
+            $0.vhostCounts = ["drop_unroutable": $0.time + lost]
+        }
+        #expect(watch.alarms.contains("critical unroutable billing"))
+    }
+
+    @Test("two exchanges that have stopped losing each keep their count, also after a refusal", arguments: [0, 1])
+    func twoStoppedLosses(refusals: Int) throws {
         let watch = try Watch(minutes: 6) {
             let lost = min($0.time, 128)
+            let refused = $0.time >= 300 ? refusals : 0
             $0.consumed("orders", acked: 5 * $0.time - 3 * lost)
             $0.consumed("invoices", acked: 4 * $0.time - lost)
             $0.exchange("shop", to: ["orders"], in: 5 * $0.time, out: 5 * $0.time - 3 * lost)
-            $0.exchange("billing", to: ["invoices"], in: 4 * $0.time, out: 4 * $0.time - lost)
+            $0.exchange("billing", to: ["invoices"], in: 4 * $0.time, out: 4 * $0.time - lost - refused)
             $0.vhostCounts = ["drop_unroutable": 4 * lost]
         }
         let rows = try #require(watch.verdict.balance?.rows)
-        #expect(rows.map { "\($0.place.name) \($0.count)" } == ["shop 384", "billing 128"])
+        #expect(rows.map { "\($0.place.name) \($0.count)" } == ["shop 384", "billing \(128 + refusals)"])
     }
 
     @Test("a purge of a dead-letter queue is no loss, however busy its source is", arguments: [1, 3, 5, 8, 12, 30])

@@ -20,8 +20,13 @@ extension Unroutable {
             // An exchange also routes fewer messages than it receives while one of its queues is down or full.
             let mayHaveOtherReason = !isOptional && exchange.info.unroutable == nil
             let exceedsVhost = [facts.periods.recent, window].contains { vhost.isExceeded(by: exchange, over: $0) }
-            if mayHaveOtherReason, exceedsVhost { return }
             let unrouted = exchange.unrouted
+            if mayHaveOtherReason, exceedsVhost {
+                // What it has lost before remains its own.
+                guard vhost.blames(exchange) else { return }
+                unroutedRate = min(unrouted.rate(over: window), vhost.unroutable.rate(over: window))
+                return
+            }
             unroutedRate = unrouted.rate(over: window)
             losesSteadily = facts.steadyRate(of: unrouted, slack: { _ in Unroutable.toleratedMessages }) != nil
         }
@@ -44,11 +49,11 @@ extension Unroutable {
             let age = max(0, unroutable.end - listedAt)
             let wereReadDuringLoss = unroutable.change(over: age + window) > unroutable.change(over: age + lag)
             let areComparable = facts.stableFor >= age + window
-            // After a fall, a history stands still until its counter has caught up.
-            let hasFallen = exchanges.contains {
-                ($0.info.publishIn?.value).asCount < $0.history.last?.published ?? 0
-            }
-            return wereReadDuringLoss && areComparable && !hasFallen
+            return wereReadDuringLoss && areComparable
+        }
+
+        fileprivate func blames(_ exchange: Tracked<ExchangeInfo>) -> Bool {
+            blamed.contains { $0.info.id == exchange.info.id }
         }
 
         /// Whether the exchange has failed to route far more messages than can have been unroutable in the same time.
@@ -59,14 +64,15 @@ extension Unroutable {
             let earlierRows = unrouted.rows.prefix { $0.time <= periodStart }
             guard let peak = earlierRows.max(by: { ($0.value, $0.time) < ($1.value, $1.time) }) else { return false }
             let rise = (unrouted.last ?? 0) - peak.value
-            let isBlamed = blamed.contains { $0.info.id == exchange.info.id }
-            let explained = isBlamed ? 0 : lostByBlamed(since: peak.until)
             let counted = unroutable.change(over: unroutable.end - peak.until + lag)
+            let explained = blames(exchange) ? 0 : lostByBlamed(since: peak.until, of: counted)
             return rise > Self.samplingMargin * max(0, counted - explained)
         }
 
-        private func lostByBlamed(since time: Seconds) -> Int {
-            blamed.map(\.unrouted).reduce(0) { $0 + max(0, $1.change(over: $1.end - time)) }
+        /// An exchange that claims far more than was `counted` has another reason too, so its share is unknown.
+        private func lostByBlamed(since time: Seconds, of counted: Int) -> Int {
+            let rises = blamed.map(\.unrouted).map { $0.change(over: $0.end - time) }
+            return rises.filter { $0 > 0 && $0 <= Self.samplingMargin * counted }.reduce(0, +)
         }
     }
 }
