@@ -30,7 +30,7 @@ final class ListedSource: MoveSource {
 
     func begin(for run: MoveRun) async throws(ClientError) {
         try await holder?.queue.unacked.awaitProof()
-        await holder?.check()
+        if let reason = await holder?.objection() { await run.onLoop { run.end(because: reason) } }
     }
 
     func supply(_ run: MoveRun) {

@@ -196,7 +196,7 @@ final class QueueHold: MessageSource, MessageMoving {
         await reading?.value
         let movePlan = try await MovePlan.read(order, at: endpoint)
         let holder = Holder(
-            queue: queue, check: { [self] in if let doubt = await queue.doubtAboutHold() { fail(doubt) } },
+            queue: queue, objection: { [self] in order.keeps ? nil : await doubtAboutHold() },
             obstacle: { [self] in contents.withLock { $0.failure ?? $0.overdueReason } })
         var tally = try await mover.run(movePlan, at: endpoint, holder: holder, to: nil, report: report)
         guard order.remainder > 0, tally.problem == nil, !Task.isCancelled else { return tally }
@@ -205,6 +205,22 @@ final class QueueHold: MessageSource, MessageMoving {
             return tally
         }
         return await moveRemainder(of: order, after: tally, at: endpoint, report: report)
+    }
+
+    /// Why the messages may not be held any more, although their channel is open. Only a proof ends the hold.
+    private func doubtAboutHold() async -> String? {
+        let unknown = "it is unknown whether the messages are still held"
+        do throws(EndpointError) {
+            guard let isOver = try await queue.hasTakenMessagesBack() else { return unknown }
+            guard isOver else { return nil }
+        } catch {
+            // A cancelled move stops by itself.
+            return Task.isCancelled ? nil : "\(unknown): \(error.message)"
+        }
+        fail(
+            "the broker has put the messages back while a node was silent, and their order may have changed; "
+                + "read the queue again")
+        return failure
     }
 
     /// Starts a second run for the unread messages behind the listed ones. Returns the first run's `tally` combined

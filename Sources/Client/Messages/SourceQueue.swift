@@ -113,21 +113,13 @@ final class SourceQueue: Sendable {
         return keptBytes < HoldStatus.maxBytes ? nil : "at most \(HoldStatus.maxBytes >> 20) MiB can be held"
     }
 
-    /// Why the deliveries may no longer be held, although their channel is open; nil if nothing suggests that.
-    func doubtAboutHold() async -> String? {
-        guard plan.source?.mayRequeueUnnoticed == true else { return nil }
+    /// Whether the queue has fewer unacknowledged messages than this channel holds; nil if it does not say. The
+    /// messages that other clients hold can hide that.
+    func hasTakenMessagesBack() async throws(EndpointError) -> Bool? {
+        guard plan.source?.mayRequeueUnnoticed == true else { return false }
         let heldCount = unacked.count
-        do throws(EndpointError) {
-            let info = try await endpoint.queue(vhost: plan.order.from.vhost, name: name)
-            guard let unackedCount = info.messagesUnacknowledged else {
-                return "the queue does not say whether its messages are still held; read it again"
-            }
-            guard unackedCount < heldCount else { return nil }
-            return "the broker has put the messages back while a node was silent, and their order may have changed; "
-                + "read the queue again"
-        } catch {
-            return "it is unknown whether the messages are still held: \(error.message)"
-        }
+        let info = try await endpoint.queue(vhost: plan.order.from.vhost, name: name)
+        return info.messagesUnacknowledged.map { $0 < heldCount }
     }
 
     /// Removes messages from the queue.
@@ -178,8 +170,8 @@ final class SourceQueue: Sendable {
 /// The queue through which listed messages are acknowledged, because its channel holds them.
 struct Holder: Sendable {
     let queue: SourceQueue
-    /// Called just before the first of them is moved. What it finds becomes the ``obstacle``.
-    var check: @Sendable () async -> Void = {}
+    /// Why none of them may be moved; nil if they may. It is asked just before the first one is.
+    var objection: @Sendable () async -> String? = { nil }
     /// Why no more of them may be moved; nil while they may.
     var obstacle: @Sendable () -> String? = { nil }
 }

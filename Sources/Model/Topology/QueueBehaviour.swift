@@ -119,13 +119,11 @@ package struct QueueBehaviour: Sendable {
     /// Whether a channel may hold back acks and requeues for this queue, and discard them when it is closed.
     package var holdsBackSettlements: Bool { isQuorum && broker.anyHas(.holdsBackSettlements) }
     /// Whether the broker can requeue unacknowledged messages without telling their channel.
-    package var mayRequeueUnnoticed: Bool {
-        let isReplicated = (queue.members?.count ?? 1) > 1
-        return isReplicated && broker.anyHas(.requeuesForSilentNode)
-    }
+    package var mayRequeueUnnoticed: Bool { isQuorum && broker.anyHas(.requeuesForSilentNode) }
     /// Whether acks may have been ignored after the broker was silent for so long.
     package func mayIgnoreAcks(afterSilence silence: Duration) -> Bool {
-        mayRequeueUnnoticed && silence >= Self.silenceOfLostNode
+        let isReplicated = (queue.members?.count ?? 1) > 1
+        return isReplicated && mayRequeueUnnoticed && silence >= Self.silenceOfLostNode
     }
     /// Less than the three seconds of that trait, because a silence is not measured from its start.
     private static let silenceOfLostNode: Duration = .seconds(2)

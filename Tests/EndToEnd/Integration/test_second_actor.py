@@ -347,10 +347,11 @@ def test_every_message_that_the_verb_did_not_name_is_still_there(broker, cases, 
     assert not failures, f"{len(failures)} of {len(results)} cases failed:\n" + "\n".join(failures[:20])
 
 
-def test_held_messages_that_the_broker_has_taken_back_from_a_paused_node_are_not_sent_back(cluster, new_place):
+@pytest.mark.parametrize("members", [3, 1])
+def test_held_messages_that_the_broker_has_taken_back_from_a_paused_node_are_not_sent_back(cluster, new_place, members):
     place = new_place(cluster)
     with pika.BlockingConnection(pika.URLParameters(cluster.uri(place.vhost, 2))) as connection:
-        connection.channel().queue_declare("dead", durable=True, arguments={"x-queue-type": "quorum"})
+        connection.channel().queue_declare("dead", durable=True, arguments={"x-queue-type": "quorum", "x-quorum-initial-group-size": members})
     place.declare("work", "classic", dead_letter_exchange="", dead_letter_routing_key="dead")
     place.publish("work", 30)
     place.read("work", 30, then="reject")
