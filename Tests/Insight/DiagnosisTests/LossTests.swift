@@ -238,6 +238,86 @@ struct LossTests {
         #expect(watch.alarms.contains("critical unroutable billing"))
     }
 
+    @Test(
+        "beside drops on purpose, an exchange whose queue refuses many messages is named only if it loses some too",
+        arguments: [0, 5])
+    func lossBesideIntendedDrops(lostPerSecond: Int) throws {
+        let watch = try Watch(minutes: 8) {
+            let lost = lostPerSecond * $0.time
+            $0.exchange("celeryev", "topic", in: 10 * $0.time, out: 0)
+            $0.exchange("orders", in: 7 * $0.time, out: 7 * $0.time)
+            $0.exchange("shop", in: 200 * $0.time, out: 100 * $0.time - lost)
+            $0.vhostCounts = ["drop_unroutable": 10 * $0.time + lost]
+        }
+        #expect(watch.raised == (lostPerSecond == 0 ? [] : ["critical unroutable shop"]))
+        #expect(watch.alarms == watch.raised)
+        #expect(watch.verdict.alarms.allSatisfy { abs($0.problem.cause.size - 5) < 0.1 })
+    }
+
+    @Test("beside drops on purpose, an exchange's loss ends with its repair, although its queue still refuses messages")
+    func repairBesideIntendedDrops() throws {
+        func build(_ scene: inout Scene) {
+            let lost = 5 * min(scene.time, 240)
+            scene.exchange("celeryev", "topic", in: 10 * scene.time, out: 0)
+            scene.exchange("shop", in: 200 * scene.time, out: 100 * scene.time - lost)
+            // Every other sample of the vhost is five seconds old.
+            let sampledAt = scene.time - scene.time % 20 / 2
+            scene.vhostCounts = ["drop_unroutable": 10 * sampledAt + lost]
+        }
+        var watch = try Watch(minutes: 4, build)
+        #expect(watch.alarms == ["critical unroutable shop"])
+        try watch.pass(180, build)
+        for _ in 0..<20 {
+            try watch.pass(10, build)
+            #expect(watch.alarms.isEmpty)
+        }
+    }
+
+    @Test(
+        "events that are both dropped and copied raise no alarm, even if a queue refuses others", arguments: [0, 100])
+    func droppedAndCopiedEvents(refusedPerSecond: Int) throws {
+        let watch = try Watch(minutes: 8) {
+            $0.exchange("celeryev", "topic", in: 11 * $0.time, out: 3 * $0.time)
+            $0.exchange("shop", in: 200 * $0.time, out: (200 - refusedPerSecond) * $0.time)
+            $0.vhostCounts = ["drop_unroutable": 10 * $0.time]
+        }
+        #expect(watch.raised.isEmpty)
+    }
+
+    @Test("drops on purpose raise no alarm beside commands that reach many workers")
+    func intendedDropsBesideFanOut() throws {
+        let watch = try Watch(minutes: 8) {
+            $0.exchange("celeryev", "topic", in: 2 * $0.time, out: 0)
+            $0.exchange("celery.pidbox", "fanout", in: $0.time, out: 8 * $0.time)
+            $0.exchange("celery", in: 5 * $0.time, out: 5 * $0.time)
+            $0.vhostCounts = ["drop_unroutable": 2 * $0.time]
+        }
+        #expect(watch.raised.isEmpty)
+    }
+
+    @Test("beside drops on purpose, a loss in one of two exchanges whose queues refuse messages is their vhost's")
+    func lossAmongRefusingExchanges() throws {
+        let watch = try Watch(minutes: 8) {
+            $0.exchange("celeryev", "topic", in: 10 * $0.time, out: 0)
+            $0.exchange("billing", in: 200 * $0.time, out: 100 * $0.time)
+            $0.exchange("shop", in: 200 * $0.time, out: 95 * $0.time)
+            $0.vhostCounts = ["drop_unroutable": 15 * $0.time]
+        }
+        #expect(watch.raised == ["warning unroutable /"])
+    }
+
+    @Test(
+        "an exchange whose queue refuses many messages is named for a loss only if no other can hide it",
+        arguments: [1, 2])
+    func lossBesideFanOut(queuesPerMessage: Int) throws {
+        let watch = try Watch(minutes: 5) {
+            $0.exchange("news", in: 20 * $0.time, out: 20 * queuesPerMessage * $0.time)
+            $0.exchange("shop", in: 200 * $0.time, out: 100 * $0.time)
+            $0.vhostCounts = ["drop_unroutable": 2 * $0.time]
+        }
+        #expect(watch.alarms == [queuesPerMessage == 1 ? "critical unroutable shop" : "warning unroutable /"])
+    }
+
     @Test("two exchanges that have stopped losing each keep their count, also after a refusal", arguments: [0, 1])
     func twoStoppedLosses(refusals: Int) throws {
         let watch = try Watch(minutes: 6) {
@@ -250,7 +330,7 @@ struct LossTests {
             $0.vhostCounts = ["drop_unroutable": 4 * lost]
         }
         let rows = try #require(watch.verdict.balance?.rows)
-        #expect(rows.map { "\($0.place.name) \($0.count)" } == ["shop 384", "billing \(128 + refusals)"])
+        #expect(rows.map { "\($0.place.name) \($0.count)" } == ["shop 384", "billing 128"])
     }
 
     @Test("a purge of a dead-letter queue is no loss, however busy its source is", arguments: [1, 3, 5, 8, 12, 30])

@@ -18,8 +18,8 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     private static let blamedShare = 1.0 / 3
     /// If some exchanges drop messages on purpose, a loss is reported only if it exceeds this multiple of their drop
     /// rate, because rates are sampled at different moments and never add up exactly. `ofVhost` applies to the vhost's
-    /// total, and `ofExchange` to a single exchange.
-    private static let intendedMargin = (ofVhost: 2.0, ofExchange: 0.1)
+    /// total, and `ofPart` to a part of it that the exchanges' counters show.
+    private static let intendedMargin = (ofVhost: 2.0, ofPart: 0.1)
 
     /// An unbinding explains a loss if the vhost's rate of unroutable messages has risen by this factor since.
     private static let minRiseByUnbinding = 2.0
@@ -72,6 +72,11 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
             let minUnroutedRate = Unroutable.blamedShare * (rate - intendedRate)
             return requiredSuspects.first { $0.unroutedRate >= minUnroutedRate }
         }
+
+        /// Whether so many messages per second stand out beside those that are dropped on purpose.
+        func exceedsSamplingError(_ perSecond: Double) -> Bool {
+            perSecond > max(0, Unroutable.intendedMargin.ofPart * intendedRate)
+        }
     }
 
     static func find(in facts: Facts) -> [Detection] {
@@ -97,12 +102,15 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         let mayBeHarmless = mayBeReplies || (witnesses.isEmpty && exchanges.contains { isOptional($0.info, facts) })
         if !rise.continues, mayBeHarmless { return [] }
         let counts = VhostCounts(unroutable: counter, blamed: blamedExchanges(in: name, facts), lag: facts.lag)
+        let suspects = Suspects(among: witnesses, in: counts, over: window, facts)
         let loss = Loss(
             vhost: vhost, counter: counter, rate: counter.rate(over: window), window: window,
-            suspects: suspects(among: witnesses, in: counts, over: window, facts),
-            hasAllSuspects: counts.rulesOutIdle(exchanges, over: window, facts),
+            suspects: suspects.all, hasAllSuspects: counts.rulesOutIdle(exchanges, over: window, facts),
             pause: rise.continues ? nil : rise.sinceLastGrowth)
-        guard showsInVhost(loss, exchanges: exchanges, facts) || showsInExchange(loss, facts) else { return [] }
+        let showsInRemainder = suspects.provenRemainder.map(loss.exceedsSamplingError) ?? false
+        guard showsInVhost(loss, exchanges: exchanges, facts) || showsInExchange(loss, facts) || showsInRemainder else {
+            return []
+        }
         return attribute(loss, blamed: counts.blamed.map(\.info), facts)
     }
 
@@ -117,18 +125,6 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         let mayBeOptional = exchangesListedOnce.contains { isOptional($0.info, facts) }
         let canReportUnattributed = isReadingOverdue && !mayBeOptional
         return exchangesListedOnce.isEmpty || canReportUnattributed
-    }
-
-    /// The exchanges that have received messages in the window, starting with the one that fails to route the most.
-    private static func suspects(
-        among exchanges: [Exchange], in vhost: VhostCounts, over window: Seconds, _ facts: Facts
-    ) -> [Suspect] {
-        let activeExchanges = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }
-        var suspects = activeExchanges.map {
-            Suspect($0, isOptional: isOptional($0.info, facts), in: vhost, over: window, facts)
-        }
-        suspects.sort { ($0.unroutedRate, $0.exchange.info.id) > ($1.unroutedRate, $1.exchange.info.id) }
-        return suspects
     }
 
     /// Whether the vhost's counter shows clearly more unroutable messages than are dropped on purpose.
@@ -151,9 +147,8 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     /// Whether the worst exchange's own counters show a loss that is not intended.
     private static func showsInExchange(_ loss: Loss, _ facts: Facts) -> Bool {
         guard let suspect = loss.worstSuspect else { return false }
-        let exceedsSamplingError = suspect.unroutedRate > intendedMargin.ofExchange * loss.intendedRate
         let hasEnoughHistory = suspect.exchange.history.span >= facts.periods.recent
-        return suspect.losesSteadily && exceedsSamplingError && hasEnoughHistory
+        return suspect.losesSteadily && loss.exceedsSamplingError(suspect.unroutedRate) && hasEnoughHistory
     }
 
     /// Returns a detection for each exchange that loses messages, or one for the vhost if no exchange can be blamed.
@@ -253,7 +248,8 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
         }
         // The exchange's own count is needed if others lose messages too.
         let isOnlyLeak = loss.suspects.count { $0.isOptional || $0.losesSteadily } <= 1
-        let ownCounter = isOnlyLeak ? counter : facts.observed.exchanges[exchange.id]?.unrouted ?? counter
+        let isDoubted = loss.suspects.contains { $0.isDoubted && $0.exchange.info.id == exchange.id }
+        let ownCounter = isOnlyLeak || isDoubted ? counter : facts.observed.exchanges[exchange.id]?.unrouted ?? counter
         let earlierBindings = (facts.problem(kind, of: .exchange(exchange.id))?.cause as? Self)?.origin?.bindings ?? []
         for unbinding in candidates {
             let age = ownCounter.end - unbinding.time.lowerBound
@@ -317,7 +313,7 @@ struct Unroutable: ProblemRule, LossOutsideBalances {
     }
 
     /// Whether nothing that matters is lost when this exchange routes a message to no queue.
-    private static func isOptional(_ exchange: ExchangeInfo, _ facts: Facts) -> Bool {
+    static func isOptional(_ exchange: ExchangeInfo, _ facts: Facts) -> Bool {
         if Purpose.optionalEvents.matches(exchange.name) { return true }
         if let type = exchange.type, storingTypes.contains(type) { return true }
         // The default exchange may be counting direct replies as dropped.

@@ -1,78 +1,56 @@
 import WarrenManagementModel
 
 extension Unroutable {
-    /// An exchange that receives messages, and what its own counters say about its vhost's unroutable messages.
+    /// An exchange that receives messages, and what the counters say about its part in its vhost's unroutable messages.
     struct Suspect {
         let exchange: Tracked<ExchangeInfo>
         /// Whether the exchange may drop messages on purpose.
         let isOptional: Bool
+        /// Whether it falls short by far more than its vhost counts, as it does while one of its queues is down or full.
+        let isDoubted: Bool
         /// How many messages per second it routes to no queue.
-        private(set) var unroutedRate = 0.0
+        fileprivate(set) var unroutedRate: Double
         /// Whether it keeps routing messages to no queue.
-        private(set) var losesSteadily = false
+        fileprivate(set) var losesSteadily: Bool
 
-        init(
-            _ exchange: Tracked<ExchangeInfo>, isOptional: Bool, in vhost: VhostCounts, over window: Seconds,
-            _ facts: Facts
-        ) {
+        fileprivate init(_ exchange: Tracked<ExchangeInfo>, in vhost: VhostCounts, over window: Seconds, _ facts: Facts)
+        {
             self.exchange = exchange
-            self.isOptional = isOptional
-            // An exchange also routes fewer messages than it receives while one of its queues is down or full.
+            isOptional = Unroutable.isOptional(exchange.info, facts)
             let mayHaveOtherReason = !isOptional && exchange.info.unroutable == nil
-            let exceedsVhost = [facts.periods.recent, window].contains { vhost.isExceeded(by: exchange, over: $0) }
+            let periods = [facts.periods.recent, window]
+            isDoubted = mayHaveOtherReason && periods.contains { vhost.isExceeded(by: exchange, over: $0) }
             let unrouted = exchange.unrouted
-            if mayHaveOtherReason, exceedsVhost {
-                // What it has lost before remains its own.
-                guard vhost.blames(exchange) else { return }
-                unroutedRate = min(unrouted.rate(over: window), vhost.unroutable.rate(over: window))
-                return
-            }
-            unroutedRate = unrouted.rate(over: window)
+            unroutedRate = vhost.rateDuringLoss(of: unrouted, over: window)
             losesSteadily = facts.steadyRate(of: unrouted, slack: { _ in Unroutable.toleratedMessages }) != nil
         }
     }
 
-    /// A vhost's exact count of unroutable messages, which limits what its exchanges can have lost.
-    struct VhostCounts {
-        /// An exchange and its vhost are sampled at different moments, so the exchange may be ahead by this factor.
-        private static let samplingMargin = 2
+    /// The exchanges that have received messages during a loss. A doubted one can only have lost the remainder: what
+    /// the others leave unexplained of the vhost's count.
+    struct Suspects {
+        /// Starting with the one that fails to route the most.
+        let all: [Suspect]
+        /// The remainder in messages per second; nil if sampling can explain it, or if no exchange is doubted.
+        let provenRemainder: Double?
 
-        let unroutable: Timeline<Int>
-        /// The exchanges of the open problems.
-        let blamed: [Tracked<ExchangeInfo>]
-        let lag: Seconds
-
-        /// Whether an exchange whose counters stood still can be ruled out. It can only if they were read during the
-        /// loss, and have not left with a node.
-        func rulesOutIdle(_ exchanges: [Tracked<ExchangeInfo>], over window: Seconds, _ facts: Facts) -> Bool {
-            guard let listedAt = exchanges.map(\.history.end).min() else { return false }
-            let age = max(0, unroutable.end - listedAt)
-            let wereReadDuringLoss = unroutable.change(over: age + window) > unroutable.change(over: age + lag)
-            let areComparable = facts.stableFor >= age + window
-            return wereReadDuringLoss && areComparable
-        }
-
-        fileprivate func blames(_ exchange: Tracked<ExchangeInfo>) -> Bool {
-            blamed.contains { $0.info.id == exchange.info.id }
-        }
-
-        /// Whether the exchange has failed to route far more messages than can have been unroutable in the same time.
-        fileprivate func isExceeded(by exchange: Tracked<ExchangeInfo>, over period: Seconds) -> Bool {
-            let unrouted = exchange.unrouted
-            // The count is the difference of two sampled counters, so only a rise above its earlier peak is real.
-            let periodStart = max(unrouted.start, unrouted.end - period)
-            let earlierRows = unrouted.rows.prefix { $0.time <= periodStart }
-            guard let peak = earlierRows.max(by: { ($0.value, $0.time) < ($1.value, $1.time) }) else { return false }
-            let rise = (unrouted.last ?? 0) - peak.value
-            let counted = unroutable.change(over: unroutable.end - peak.until + lag)
-            let explained = blames(exchange) ? 0 : lostByBlamed(since: peak.until, of: counted)
-            return rise > Self.samplingMargin * max(0, counted - explained)
-        }
-
-        /// An exchange that claims far more than was `counted` has another reason too, so its share is unknown.
-        private func lostByBlamed(since time: Seconds, of counted: Int) -> Int {
-            let rises = blamed.map(\.unrouted).map { $0.change(over: $0.end - time) }
-            return rises.filter { $0 > 0 && $0 <= Self.samplingMargin * counted }.reduce(0, +)
+        init(among exchanges: [Tracked<ExchangeInfo>], in vhost: VhostCounts, over window: Seconds, _ facts: Facts) {
+            let active = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }
+            var suspects = active.map { Suspect($0, in: vhost, over: window, facts) }
+            let explainedRate = suspects.filter { !$0.isDoubted }.reduce(0) { $0 + max(0, $1.unroutedRate) }
+            let remainder = max(0, vhost.unroutable.rate(over: window) - explainedRate)
+            let doubtedIDs = Set(suspects.filter(\.isDoubted).map(\.exchange.info.id))
+            let others = exchanges.filter { !doubtedIDs.contains($0.info.id) }
+            let isProven = !doubtedIDs.isEmpty && vhost.exceedsLosses(of: others, facts)
+            let hasSoleOwner = isProven && doubtedIDs.count == 1
+            for (index, suspect) in suspects.enumerated() where suspect.isDoubted {
+                // What an exchange has lost before remains its own.
+                let ownsRemainder = hasSoleOwner || vhost.blames(suspect.exchange)
+                suspects[index].unroutedRate = ownsRemainder ? min(suspect.unroutedRate, remainder) : 0
+                suspects[index].losesSteadily = hasSoleOwner && suspect.losesSteadily
+            }
+            all = suspects.sorted { ($0.unroutedRate, $0.exchange.info.id) > ($1.unroutedRate, $1.exchange.info.id) }
+            provenRemainder = isProven ? remainder : nil
         }
     }
 }
