@@ -107,17 +107,17 @@ def observe(binary, broker, readings, seconds, *options):
     return json.loads(done.stdout)["problems"]
 
 
-def judge(name, situations, problems, readings, every=0):
-    save(name, [{"name": each["name"], "kind": KINDS.get(each["name"]), "objects": each["objects"]} for each in situations], readings, every)
+def judge(name, situations, problems, readings, every=0, kinds=KINDS):
+    save(name, [{"name": each["name"], "kind": kinds.get(each["name"]), "objects": each["objects"]} for each in situations], readings, every)
     found = {each["name"]: [alarm["kind"] for alarm in alarms_about(each, problems)] for each in situations}
-    assert found == {name: [KINDS[name]] if name in KINDS else [] for name in found}
+    assert found == {name: [kinds[name]] if name in kinds else [] for name in found}
 
 
-def check(name, binary, broker, folder, programs, after, seconds, every=0):
+def check(name, binary, broker, folder, programs, after, seconds, every=0, kinds=KINDS):
     with applications(broker, folder, programs) as situations:
         time.sleep(after)
         problems = observe(binary, broker, folder / "readings", seconds)
-    judge(name, situations, problems, folder / "readings", every)
+    judge(name, situations, problems, folder / "readings", every, kinds)
 
 
 @pytest.mark.parametrize("release", ["3.13", "4.3"], indirect=True)
@@ -132,7 +132,9 @@ def test_a_new_check_names_each_cause_and_raises_no_false_alarm(binary, new_rabb
 def test_on_warren_which_keeps_no_samples_a_check_of_five_minutes_does_the_same(binary, new_warren, tmp_path):
     # Warren has no consumer timeout.
     programs = {"company": [], "situations": ["--without", "consumer_timeout_near"]}
-    check("warren", binary, new_warren("--ephemeral").start(), tmp_path, programs, after=0, seconds=300)
+    # Its API also has its log, which says why a client keeps reconnecting.
+    kinds = {**KINDS, "reconnect_loop": "client-refused"}
+    check("warren", binary, new_warren("--ephemeral").start(), tmp_path, programs, after=0, seconds=300, kinds=kinds)
 
 
 def test_a_console_that_was_open_all_along_names_the_trouble_from_bug_reports(binary, new_rabbitmq, tmp_path):
