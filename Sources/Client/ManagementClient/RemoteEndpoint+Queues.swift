@@ -67,14 +67,31 @@ extension RemoteEndpoint {
             return try await queue(vhost: id.vhost, name: id.name)
         }
         guard broker.has(.countsSingleQueues) else { return nil }
+        var queue: QueueInfo
         do throws(EndpointError) {
-            let queue: QueueInfo = try await getObject(
-                Self.path("queues", id) + Self.countsQuery, Self.title("queue", id))
-            // Only the list describes a queue that is down.
-            return queue.messages != nil || queue.type == .stream ? queue : nil
+            queue = try await getObject(Self.path("queues", id) + Self.countsQuery, Self.title("queue", id))
         } catch .malformed, .server(500, _) {
             return nil
         }
+        // Only the list describes a queue that is down.
+        guard queue.messages != nil || queue.type == .stream else { return nil }
+        guard figures == .counts, queue.type == .quorum, !isOnlyNode(queue.node) else { return queue }
+        // A node reports 0 messages for a quorum queue that another node leads, whereas the list asks the leader
+        // (docs/findings/follower-counts-no-messages.sh). While there is no leader, the counts are unknown.
+        let request = QueuePageRequest(
+            pageSize: EndpointCapabilities.largestPage, nameFilter: "^\(Self.pattern(matching: id.name))$",
+            usesRegex: true, vhost: id.vhost, withStatistics: false)
+        let listed = try await queues(request, broker).items.first { $0.id == id }
+        queue.messages = listed?.messages
+        queue.messagesReady = listed?.messagesReady
+        queue.messagesUnacknowledged = listed?.messagesUnacknowledged
+        return queue
+    }
+
+    /// Whether the overview shows that the cluster has no other node.
+    private func isOnlyNode(_ node: String?) -> Bool {
+        let listeners = recent.withLock { $0.overview?.listeners } ?? []
+        return !listeners.isEmpty && listeners.allSatisfy { $0.node == node }
     }
 
     package func allQueueOutlines() async throws(EndpointError) -> Page<QueueOutline>? {

@@ -101,6 +101,41 @@ struct ReaderTests {
         }
     }
 
+    /// What a follower answers about a quorum queue with 40 messages. The list lacks the queue while it has no leader.
+    private static func follower(_ request: ScriptedServer.Request, hasLeader: Bool) -> ScriptedServer.Reply? {
+        func queue(ready: Int) -> String {
+            #"""
+            {"vhost": "shop", "name": "orders", "type": "quorum", "node": "b", "policy": "cap",
+             "messages": \#(ready), "messages_ready": \#(ready), "messages_unacknowledged": 0}
+            """#
+        }
+        if request.line.contains("/queues/shop/orders?") { return .json(queue(ready: 0)) }
+        guard request.line.contains("/queues/shop?") else { return nil }
+        return .json(#"{"items":[\#(hasLeader ? queue(ready: 40) : "")],"page":1,"page_count":1}"#)
+    }
+
+    @Test(
+        "a quorum queue has the counts of its leader, and none while it has no leader",
+        arguments: ["", #"{"node": "a"}, {"node": "b"}"#], [true, false])
+    func quorumQueueOfAnotherNode(listeners: String, hasLeader: Bool) async throws {
+        let overview = #"{"rabbitmq_version": "4.3.6", "listeners": [\#(listeners)]}"#
+        try await withBroker(overview, { Self.follower($0, hasLeader: hasLeader) }) { endpoint, _ in
+            let queue = try await endpoint.reader.queue(orders, with: .counts)
+            #expect([queue.messages, queue.messagesReady] == (hasLeader ? [40, 40] : [nil, nil]))
+            #expect(queue.policy == "cap")
+        }
+    }
+
+    @Test("on a broker with one node, counting a quorum queue takes no list")
+    func quorumQueueOfOnlyNode() async throws {
+        let overview = #"{"rabbitmq_version": "4.3.6", "listeners": [{"node": "b"}]}"#
+        try await withBroker(overview, { Self.follower($0, hasLeader: true) }) { endpoint, server in
+            let queue = try await endpoint.reader.queue(orders, with: .counts)
+            #expect(queue.messages == 0)
+            #expect(!server.requests.contains { $0.line.contains("/queues/shop?") })
+        }
+    }
+
     @Test("the samples of 40 queues with long names come in batches that RabbitMQ accepts")
     func longNames() async throws {
         let ids = (100..<140).map { QueueID(vhost: "shop", name: "billing.invoice.generation.\($0)") }

@@ -87,3 +87,11 @@ def test_dead_letters_at_their_limit_are_each_in_one_queue_after_the_queue_could
         pause.is_armed = True
         done = place.messages("move", "slow", "--to-origin", *only, "--yes", "--amqp", pause.uri)
     assert done.returncode == 0 and (len(place.take("work")), len(place.take("slow"))) == (sent_back, 600 - sent_back), done
+
+
+def test_a_queue_that_another_node_leads_is_not_taken_for_empty(place):
+    place.publish("slow", 40)
+    place.wait_for_statistics("slow", 40)
+    assert "40 ready will be deleted" in place.warren("queues", "purge", "slow", "--dry-run").stdout
+    deletion = place.warren("queues", "delete", "slow", "--if-empty", "--yes")
+    assert deletion.returncode == 1 and place.ready("slow") == 40, deletion
