@@ -75,23 +75,10 @@ extension RemoteEndpoint {
         }
         // Only the list describes a queue that is down.
         guard queue.messages != nil || queue.type == .stream else { return nil }
-        guard figures == .counts, queue.type == .quorum, !isOnlyNode(queue.node) else { return queue }
-        // A node reports 0 messages for a quorum queue that another node leads, whereas the list asks the leader
-        // (docs/findings/follower-counts-no-messages.sh). While there is no leader, the counts are unknown.
-        let request = QueuePageRequest(
-            pageSize: EndpointCapabilities.largestPage, nameFilter: "^\(Self.pattern(matching: id.name))$",
-            usesRegex: true, vhost: id.vhost, withStatistics: false)
-        let listed = try await queues(request, broker).items.first { $0.id == id }
-        queue.messages = listed?.messages
-        queue.messagesReady = listed?.messagesReady
-        queue.messagesUnacknowledged = listed?.messagesUnacknowledged
+        if mayBeLedElsewhere(queue) {
+            queue.setCounts(from: figures == .counts ? try await countsOfLeader(of: id) : nil)
+        }
         return queue
-    }
-
-    /// Whether the overview shows that the cluster has no other node.
-    private func isOnlyNode(_ node: String?) -> Bool {
-        let listeners = recent.withLock { $0.overview?.listeners } ?? []
-        return !listeners.isEmpty && listeners.allSatisfy { $0.node == node }
     }
 
     package func allQueueOutlines() async throws(EndpointError) -> Page<QueueOutline>? {
@@ -146,7 +133,7 @@ extension RemoteEndpoint {
     /// The start of RabbitMQ's error text for a page number beyond the last page (`page_out_of_range`).
     static let pageOutOfRange = "Page out of range"
 
-    private static func listTitle(_ request: QueuePageRequest) -> String {
+    static func listTitle(_ request: QueuePageRequest) -> String {
         title(ofVhost: request.vhost) ?? "the list of queues"
     }
 

@@ -47,7 +47,7 @@ extension RemoteEndpoint: Surveying {
 
     /// A regular expression that matches a name, and possibly others. Every byte except an ASCII letter or digit
     /// becomes a wildcard, so nothing needs escaping.
-    static func pattern(matching name: String) -> String {
+    private static func pattern(matching name: String) -> String {
         String(
             name.utf8.map { byte in
                 let character = Character(Unicode.Scalar(byte))

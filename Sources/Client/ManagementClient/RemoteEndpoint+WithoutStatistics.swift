@@ -57,10 +57,11 @@ extension RemoteEndpoint {
 
     /// Adds the message counts to a single queue that was read without statistics.
     func addCounts(to queue: inout QueueInfo, title: String) async throws(EndpointError) {
-        let totals: QueueInfo = try await getObject(Self.path("queues", queue.id) + Self.countsQuery, title)
-        queue.messages = totals.messages
-        queue.messagesReady = totals.messagesReady
-        queue.messagesUnacknowledged = totals.messagesUnacknowledged
+        let counted: QueueInfo? =
+            mayBeLedElsewhere(queue)
+            ? try await countsOfLeader(of: queue.id)
+            : try await getObject(Self.path("queues", queue.id) + Self.countsQuery, title) as QueueInfo
+        queue.setCounts(from: counted)
     }
 
     /// Completes a page of queues that was read with message counts but without statistics. In RabbitMQ 4.3.6, such a

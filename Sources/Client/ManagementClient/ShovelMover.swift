@@ -64,7 +64,9 @@ extension RemoteEndpoint {
         _ order: MoveOrder, to target: String, as name: String, every interval: Duration, patience: Duration,
         report: @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        let readyAtStart = try await readyCount(of: order.from)
+        guard let readyAtStart = try await readyCount(of: order.from) else {
+            throw .notBegun("the move", reason: "the broker does not report the length of \(order.from.name)")
+        }
         // A requested count is capped at the number of ready messages, so an empty queue needs no shovel.
         if readyAtStart == 0, order.count != MoveOrder.all { return MoveTally() }
         let id = ObjectID(vhost: order.from.vhost, name: name)
@@ -116,7 +118,7 @@ extension RemoteEndpoint {
         var lastProgressAt = clock.now
         while try await shovelExists(at: path) {
             let readyNow = try await readyCount(of: order.from)
-            let moved = min(order.count, max(0, readyAtStart - readyNow))
+            let moved = readyNow.map { min(order.count, max(0, readyAtStart - $0)) } ?? tally.moved
             if moved != tally.moved { lastProgressAt = clock.now }
             tally.moved = moved
             report(tally)
@@ -134,10 +136,10 @@ extension RemoteEndpoint {
 
     /// The number of ready messages in a queue. For a classic queue, that number is exact only in a reply without
     /// statistics. RabbitMQ 3.10 gives such replies only for lists, so the queue is looked up in the list of queues.
-    private func readyCount(of id: QueueID) async throws(EndpointError) -> Int {
+    private func readyCount(of id: QueueID) async throws(EndpointError) -> Int? {
         let queue = try await reader.queue(id, with: .counts)
         // Clamp negative numbers from a faulty broker, so that subtracting two counts cannot overflow.
-        return max(0, queue.messagesReady ?? 0)
+        return queue.messagesReady.map { max(0, $0) }
     }
 
     private func shovelExists(at path: String) async throws(EndpointError) -> Bool {

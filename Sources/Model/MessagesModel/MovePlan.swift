@@ -322,7 +322,7 @@ package struct MovePlan: Sendable {
             try await endpoint.reader.policies(in: target.vhost)
         } and: { [id = targetQueue?.queue.id] () throws(EndpointError) -> QueueInfo? in
             guard let id else { return nil }
-            return try await endpoint.reader.existingQueue(id, with: .counts)
+            return try await endpoint.reader.existingQueue(id, with: .settings)
         }
         for name in names where !name.wrappedValue.hasPrefix(TailOrder.queuePrefix) {
             guard let planned = target.behaviour(of: name) else { continue }

@@ -56,13 +56,15 @@ extension PermissionChecking {
         let consumers = try await endpoint.reader.queue(origin.queue.id, with: .statistics).consumers ?? 0
         guard consumers == 0 else { return nil }
         // Statistics lag by seconds, so the backlog is read again without them.
-        let backlog = try await endpoint.reader.queue(origin.queue.id, with: .counts).messages ?? 0
+        let backlog = try await endpoint.reader.queue(origin.queue.id, with: .counts).messages
+        let movesAll = plan.order.count == MoveOrder.all
+        let count =
+            movesAll ? try await endpoint.reader.queue(plan.order.from, with: .counts).messages : plan.order.count
+        guard let backlog, let count else {
+            return "the broker does not report whether \(origin.queue.name) has room for the messages; try again"
+        }
         // How many more messages fit into the origin.
         let room = max(0, limit - max(0, backlog))
-        var count = plan.order.count
-        if count == MoveOrder.all {
-            count = try await endpoint.reader.queue(plan.order.from, with: .counts).messages ?? 0
-        }
         return count > room
             ? "\(origin.queue.name) is full after \(room.counting("more message")); make room, or give a lower count"
             : nil

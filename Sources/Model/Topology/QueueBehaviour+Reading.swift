@@ -47,7 +47,7 @@ extension QueueBehaviour {
     static func readWithEffectivePolicy(
         _ id: QueueID, at endpoint: any Inspecting, on broker: EndpointCapabilities
     ) async throws(EndpointError) -> QueueInfo {
-        let queue = try await endpoint.reader.queue(id, with: .counts)
+        let queue = try await endpoint.reader.queue(id, with: .settings)
         guard queue.effectivePolicyDefinition == nil else { return queue }
         return PolicyIndex(try await endpoint.reader.policies(in: id.vhost), on: broker).applied(to: queue)
     }

@@ -109,7 +109,7 @@ struct ReaderTests {
              "messages": \#(ready), "messages_ready": \#(ready), "messages_unacknowledged": 0}
             """#
         }
-        if request.line.contains("/queues/shop/orders?") { return .json(queue(ready: 0)) }
+        if request.line.contains("/queues/shop/orders") { return .json(queue(ready: 0)) }
         guard request.line.contains("/queues/shop?") else { return nil }
         return .json(#"{"items":[\#(hasLeader ? queue(ready: 40) : "")],"page":1,"page_count":1}"#)
     }
@@ -123,6 +123,25 @@ struct ReaderTests {
             let queue = try await endpoint.reader.queue(orders, with: .counts)
             #expect([queue.messages, queue.messagesReady] == (hasLeader ? [40, 40] : [nil, nil]))
             #expect(queue.policy == "cap")
+        }
+    }
+
+    @Test("the settings of a quorum queue take no list, and come without a follower's counts")
+    func settingsFromFollower() async throws {
+        try await withBroker(Self.rabbit, { Self.follower($0, hasLeader: true) }) { endpoint, server in
+            let queue = try await endpoint.reader.queue(orders, with: .settings)
+            #expect(queue.policy == "cap" && queue.messages == nil)
+            #expect(!server.requests.contains { $0.line.contains("/queues/shop?") })
+        }
+    }
+
+    @Test("without statistics, a quorum queue's detail has the counts of its leader")
+    func detailWithoutStatistics() async throws {
+        let overview = #"{"rabbitmq_version": "4.3.6", "disable_stats": true}"#
+        try await withBroker(overview, { Self.follower($0, hasLeader: true) }) { endpoint, _ in
+            _ = try await endpoint.capabilities()
+            let queue = try await endpoint.queue(vhost: "shop", name: "orders")
+            #expect(queue.messagesReady == 40)
         }
     }
 

@@ -237,7 +237,7 @@ package struct Conversion {
     // MARK: The queue
 
     private func findQueue(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
-        try await endpoint.reader.existingQueue(id, with: .counts)
+        try await endpoint.reader.existingQueue(id, with: .settings)
     }
 
     /// Puts the new queue in the place of the original one, unless an earlier run or a client has already done so.

@@ -20,7 +20,7 @@ package struct EditableQueue: Sendable {
             try await endpoint.reader.existingQueue(id, with: .counts)
         } and: { () throws(EndpointError) in
             guard temporary.name.nameLengthProblem == nil else { return false }
-            return try await endpoint.reader.existingQueue(temporary, with: .counts) != nil
+            return try await endpoint.reader.existingQueue(temporary, with: .settings) != nil
         } and: { () throws(EndpointError) in
             try await endpoint.reader.policies(in: id.vhost)
         }

@@ -25,7 +25,7 @@ extension ChangeOrder {
             var brokerChecks = false
             if ifEmpty || ifUnused {
                 // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only, so any other is asked just before.
-                let type = try await endpoint.reader.queue(id, with: .counts).type
+                let type = try await endpoint.reader.queue(id, with: .settings).type
                 brokerChecks = type == nil || type == .classic
                 if ifEmpty { try await endpoint.reader.requireNoMessages(in: id) }
                 if !brokerChecks, let length = try await clients.length(of: id) {

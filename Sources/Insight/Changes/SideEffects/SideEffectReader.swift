@@ -181,7 +181,7 @@ struct SideEffectReader {
             // Fail early if the target queue does not exist. Forms call this while a name is being typed, and the plan
             // would read the whole vhost each time.
             if otherVhost == nil, case .queue(let name) = order.target {
-                _ = try await endpoint.reader.queue(QueueID(vhost: order.from.vhost, name: name), with: .counts)
+                _ = try await endpoint.reader.queue(QueueID(vhost: order.from.vhost, name: name), with: .settings)
             }
             var plan = try await MovePlan.read(order, at: endpoint, to: otherVhost)
             if order.publishes { await plan.readCounts(at: endpoint, to: otherVhost) }

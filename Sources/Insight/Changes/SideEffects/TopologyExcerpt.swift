@@ -348,7 +348,7 @@ struct TopologyExcerpt: Sendable {
 
     /// Reads one queue without its statistics, or records that it does not exist.
     private mutating func requestSettings(of id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) {
-        let found = [try await endpoint.reader.existingQueue(id, with: .counts)].compactMap { $0 }
+        let found = [try await endpoint.reader.existingQueue(id, with: .settings)].compactMap { $0 }
         singleQueues[id] = .some(try await addingPolicies(to: found, in: id.vhost, at: endpoint).first)
     }
 
