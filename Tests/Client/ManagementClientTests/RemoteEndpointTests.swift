@@ -712,7 +712,7 @@ import WarrenTestSupport
 
     /// The answers of a broker with the queues "here" and "there", each with these fields.
     private static func shovelEnds(
-        _ request: ScriptedServer.Request, _ fields: String = #""auto_delete": false"#
+        _ request: ScriptedServer.Request, _ fields: String = #""auto_delete": false, "messages_ready": 5"#
     ) -> ScriptedServer.Reply {
         if request.line.hasSuffix("overview") { return .json(rabbit) }
         if let name = request.line.firstMatch(of: /GET .api.queues.%2F.(\w+)/)?.1, !request.line.contains("%2F?") {
@@ -723,9 +723,10 @@ import WarrenTestSupport
     }
 
     @Test(
-        "no shovel reads an auto-delete queue or fills a limited one",
+        "no shovel reads an auto-delete queue or one of unknown length, or fills a limited one",
         arguments: [
             (#""auto_delete": true"#, "a shovel would delete the auto-delete queue here"),
+            (#""auto_delete": false"#, "the broker does not report the length of here"),
             (
                 #""auto_delete": false, "arguments": {"x-max-length": 9}"#,
                 "a shovel would not stop at the limit of there"
