@@ -26,6 +26,17 @@ struct FalseAlarmTests {
     }
 
     @Test(
+        "a publisher that stops between two distant readings of a list is named", arguments: [Source.channels, .queues])
+    func silenceBetweenReadings(skipped: Source) throws {
+        let watch = try Watch(minutes: 6) {
+            $0.consumed("orders", acked: 5 * min($0.time, 120))
+            $0.channel("checkout", ["publish": 5 * min($0.time, 120)])
+            if (120..<160).contains($0.time) { $0.skipped = [skipped] }
+        }
+        #expect(watch.summary.hasPrefix("its publisher checkout has gone silent"))
+    }
+
+    @Test(
         "a job that connects every few seconds is reported only if it publishes single messages", arguments: [1, 300])
     func batchJob(messages: Int) throws {
         let watch = try Watch(minutes: 3) { scene in

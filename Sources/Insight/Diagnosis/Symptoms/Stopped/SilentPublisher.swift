@@ -171,11 +171,16 @@ struct Silence {
     /// time when the queue went silent.
     var stoppedChannels: [Tracked<ChannelInfo>] {
         let facts = queue.facts
+        // A counter has stopped at some time between this reading and the next, which is much later on a slow broker.
+        func lastReadingOfFlow(_ counter: Timeline<Int>) -> Seconds {
+            counter.rows.dropLast().last?.until ?? counter.changedAt
+        }
+        let earliest = min(flowEnded - facts.comparableTime, lastReadingOfFlow(queue.published))
         return possiblePublishers.filter { channel in
             let published = channel.history.map(\.published)
-            let earliest = flowEnded - facts.comparableTime
             let latest = max(published.start, flowEnded) + facts.comparableTime
-            return published.unchangedFor >= facts.lag && (earliest...latest).contains(published.changedAt)
+            let stoppedWithQueue = published.changedAt >= earliest && lastReadingOfFlow(published) <= latest
+            return published.unchangedFor >= facts.lag && stoppedWithQueue
         }
     }
 
