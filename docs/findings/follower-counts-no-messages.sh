@@ -5,6 +5,7 @@
 # Seen with RabbitMQ 4.3.6, for a queue with 40 messages whose leader is the second node:
 #
 #     listed: [40, 40, 40]; singly: [0, 40, 0]
+# shellcheck source=Tests/Support/TestSupport/scripts/finding.sh
 source "$(dirname "$0")/../../Tests/Support/TestSupport/scripts/finding.sh"
 packages pika==1.3.2 requests==2.32.3
 python3 "$scripts/rabbitmq_release.py" install 4.3 >/dev/null
